@@ -20,7 +20,10 @@ fn app_that_an_upgrade_has_broken_fails_later_runs_until_it_is_dealt_with() {
 
     let colleague = hosts.user(&cluster);
     let verify = colleague.arg("verify");
-    colleague.upgrade().args("-e precheck_settle=0").code(2).run().assert_message("still-broken");
+    // All nodes have the new version, but the upgrade is not complete.
+    let repeated = colleague.args("upgrade --yes --to minor -e precheck_settle=0").code(2).run();
+    repeated.assert_message(&format!("'minor' means {}", number(new())));
+    repeated.assert_message("still-broken");
     for command in ["backup", "renew-certificates --yes -e renew_kubelets=false", "rollback --yes"]
     {
         colleague.args(command).run();

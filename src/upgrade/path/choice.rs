@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use crate::kubernetes::health::Upgrade;
 use crate::upgrade::plan::is_too_old;
 use kup_host::version::Version;
 
@@ -63,6 +64,14 @@ impl TargetVersion {
             Self::NextMinor => current.minor + 1,
         };
         if minor == begun.minor { Self::Exact(begun) } else { self }
+    }
+
+    /// Returns the version of a minor upgrade whose baseline is open, if this is `minor` and the cluster has not moved on.
+    pub(super) fn unfinished(self, open: &Upgrade, current: Version) -> Option<Version> {
+        // After a rollback, both are the restored version.
+        let is_minor = open.from.minor < open.to.minor;
+        let is_next = current <= open.to && open.to.minor <= current.minor + 1;
+        (self == Self::NextMinor && is_minor && is_next).then_some(open.to)
     }
 
     /// Returns the minor versions whose available versions decide the path.
@@ -209,6 +218,25 @@ mod tests {
         assert!(TargetVersion::NextMinor.undecided(interrupted).is_empty());
         let path = TargetVersion::NextMinor.path(interrupted, &Offered::new()).expect("a path");
         assert_eq!(path, [version("1.34.9")]);
+    }
+
+    #[test]
+    fn minor_means_the_version_of_an_open_minor_upgrade() {
+        let unfinished = |target: TargetVersion, [from, to, current]: [&str; 3]| {
+            let opened = jiff::Timestamp::UNIX_EPOCH;
+            let open =
+                Upgrade { from: version(from), to: version(to), opened, closed: None, fleet: None };
+            target.unfinished(&open, version(current))
+        };
+        let minor = |versions| unfinished(TargetVersion::NextMinor, versions);
+
+        for current in ["1.32.3", "1.33.4"] {
+            assert_eq!(minor(["1.32.3", "1.33.4", current]), Some(version("1.33.4")));
+        }
+        assert_eq!(minor(["1.32.3", "1.32.3", "1.32.3"]), None, "rolled back");
+        assert_eq!(minor(["1.33.2", "1.33.4", "1.33.4"]), None, "a patch");
+        assert_eq!(minor(["1.32.3", "1.33.4", "1.33.9"]), None, "upgraded by hand since");
+        assert_eq!(unfinished(TargetVersion::Minor(34), ["1.32.3", "1.33.4", "1.33.4"]), None);
     }
 
     #[test]

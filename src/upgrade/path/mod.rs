@@ -17,7 +17,8 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Effect, Error, Failure, Locking, Milestone,
     Outcome, Part, Repeat, output,
 };
-use crate::events::EXPLANATION;
+use crate::events::{EXPLANATION, Event};
+use crate::kubernetes::health::Baseline;
 use crate::kubernetes::{self, Api, ApiPath, Node, node};
 use crate::upgrade::cluster::{self, ClusterContext, Roles, control_planes};
 use kup_host::module_utils::args::{Flag, Text};
@@ -151,6 +152,7 @@ impl Action for UpgradePath {
         let begun = parts.begun();
         let continued = begun.or(parts.unfinished().filter(|_| self.single.0));
         let target = continued.map_or(target, |begun| target.within(begun, current));
+        let target = Box::pin(with_open_upgrade(context, target, current)).await?;
         let mut path = match target {
             TargetVersion::Exact(version) if self.single.0 => vec![version],
             _ => self.steps(context, target, installed).await?,
@@ -204,6 +206,30 @@ impl Action for UpgradePath {
         };
         Ok(choose(context, &chosen)?.with_milestones([target]).with("msg", msg))
     }
+}
+
+/// Replaces `minor` by the version of an upgrade that is not complete, so that a repeated command does not begin the next one.
+async fn with_open_upgrade(
+    context: &Context,
+    target: TargetVersion,
+    current: Version,
+) -> Result<TargetVersion, Error> {
+    if target != TargetVersion::NextMinor {
+        return Ok(target);
+    }
+    let baseline = match Baseline::read(&cluster::api(context).await?).await {
+        Err(error) if error.is_hidden() && context.clusters().setup.is_api_only => None,
+        baseline => baseline?,
+    };
+
+    let open = baseline.as_ref().and_then(Baseline::open_upgrade);
+    let Some(version) = open.and_then(|open| target.unfinished(open, current)) else {
+        return Ok(target);
+    };
+    let text =
+        format!("'minor' means {version}, because the upgrade to that version is not complete");
+    context.session.events.emit(Event::Warning { text });
+    Ok(TargetVersion::Exact(version))
 }
 
 /// Sets the variables with the next version and the last one, and switches the rollback of a later part off.
