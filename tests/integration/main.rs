@@ -69,6 +69,7 @@ mod support;
 mod template;
 mod terminal;
 mod transport;
+mod unknown_tags;
 mod unreached_tasks;
 mod upgrade_path;
 mod upgrade_tasks;

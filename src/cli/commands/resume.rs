@@ -64,7 +64,8 @@ pub(super) enum InDoubt {
 }
 
 pub(super) fn run(options: Options) -> CommandResult {
-    let (resumed, recording) = prepare(&options)?;
+    let (mut resumed, recording) = prepare(&options)?;
+    resumed.is_resumed = true;
     playbook::run_with_journal(&resumed, |prepared| {
         continue_recording(recording, prepared, options.in_doubt).map(Some)
     })

@@ -74,6 +74,11 @@ pub(crate) struct Options {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_ansible: bool,
 
+    /// The options are those of an earlier run, which `resume` continues.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub is_resumed: bool,
+
     /// Name of the run in reports, if the command is that of a procedure.
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -129,6 +134,7 @@ impl Options {
         Self {
             of_command: true,
             is_ansible: false,
+            is_resumed: false,
             noun: None,
             words: None,
             to: None,

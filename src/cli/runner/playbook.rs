@@ -135,6 +135,11 @@ pub(super) fn execute(
         let extra = extra_vars::parse(&options.common.extra_vars)?;
         let mut prepared = engine::Prepared::load(&options.playbooks, settings, extra)?;
         upgrade::settings::check(&mut prepared, copy.as_ref())?;
+        if is_procedure(options, copy.as_ref()) && !options.is_ansible {
+            // A run that has begun must be able to finish.
+            let refuses = !options.is_listing() && !options.is_resumed;
+            upgrade::settings::tags::check(&mut prepared, refuses)?;
+        }
         if prepared.settings.used_settings.is_some() {
             let mut files: BTreeSet<_> =
                 prepared.plays().map(|play| play.span.path().to_owned()).collect();

@@ -8,6 +8,7 @@ mod project;
 mod readers;
 pub(crate) mod rehearsal;
 mod sources;
+pub(crate) mod tags;
 mod unused;
 mod values;
 mod variables;

@@ -1,6 +1,6 @@
 //! Checks the files that tasks may include while the playbook runs, before it begins.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -62,6 +62,8 @@ struct Search<'a> {
     /// Files and roles that have been read.
     known: HashSet<PathBuf>,
     errors: Vec<Error>,
+    /// The tasks of the play and of those files.
+    tasks: Vec<Arc<Task>>,
 }
 
 impl Prepared {
@@ -110,17 +112,44 @@ impl Prepared {
         let checker = checker.strict();
         let (mut known, mut errors) = (HashSet::new(), Vec::new());
         for play in plays {
-            let mut search = Search { play, checker: &checker, known, errors };
-            for items in [&play.pre_tasks, &play.tasks, &play.post_tasks, &play.handlers] {
-                search.items(items);
-            }
-            (known, errors) = (search.known, search.errors);
+            let search = Search::run(play, &checker, known);
+            known = search.known;
+            errors.extend(search.errors);
         }
         Problems { errors, ..checker.take_problems() }
     }
+
+    /// Returns the tags of the playbooks, of further plays, and of the files that they can include, whether or not they are selected.
+    ///
+    /// # Errors
+    /// The further plays cannot be loaded.
+    pub fn reachable_tags(&self, further: &Node) -> Result<BTreeSet<String>, Error> {
+        let templar = self.manager.templar();
+        let checker = Checker::new(&self.catalogue, templar, self.manager.extra(), &self.settings);
+        let further = Loader::new(&checker).ad_hoc(further)?;
+
+        let (mut known, mut tags) = (HashSet::new(), BTreeSet::new());
+        for play in self.plays().chain(&further) {
+            let search = Search::run(play, &checker, known);
+            known = search.known;
+            tags.extend(
+                search.tasks.iter().flat_map(|task| self.task_tags(play, task).into_owned()),
+            );
+        }
+        Ok(tags)
+    }
 }
 
-impl Search<'_> {
+impl<'a> Search<'a> {
+    /// Reads the files that a play can include, except those that are known.
+    fn run(play: &'a Play, checker: &'a Checker<'a>, known: HashSet<PathBuf>) -> Self {
+        let mut search = Self { play, checker, known, errors: Vec::new(), tasks: Vec::new() };
+        for items in [&play.pre_tasks, &play.tasks, &play.post_tasks, &play.handlers] {
+            search.items(items);
+        }
+        search
+    }
+
     fn items(&mut self, items: &[Item]) {
         for task in items.iter().flat_map(|item| item.tasks(Tasks::All)) {
             self.task(task);
@@ -128,6 +157,7 @@ impl Search<'_> {
     }
 
     fn task(&mut self, task: &Arc<Task>) {
+        self.tasks.push(task.clone());
         match Statement::find(&task.module) {
             Some(Statement::IncludeTasks) => self.tasks_files(task),
             Some(Statement::IncludeRole) => self.roles(task),
