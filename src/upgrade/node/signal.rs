@@ -12,9 +12,14 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// Sends SIGTERM, and SIGKILL if the process does not exit in time. Waits until it has exited.
 pub(crate) fn terminate(process: u32) {
-    for signal in [Signal::TERM, Signal::KILL] {
+    terminate_within(process, TIME_TO_END);
+}
+
+/// Terminates a process like [`terminate`], with another time before SIGKILL.
+pub(crate) fn terminate_within(process: u32, grace: Duration) {
+    for (signal, time) in [(Signal::TERM, grace), (Signal::KILL, TIME_TO_END)] {
         send(process, signal);
-        if wait::until(Limit::new(TIME_TO_END, PAUSE).uninterrupted(), || !exists(process)) {
+        if wait::until(Limit::new(time, PAUSE).uninterrupted(), || !exists(process)) {
             return;
         }
     }

@@ -52,16 +52,19 @@ fn dispatch(modules: Modules, request: Request, scratch: PathBuf, progress: Prog
     }
 }
 
-/// Adds a warning for each record that the module has ignored because it is damaged.
+/// Adds the pending warnings, and one for each record that the module has ignored because it is damaged.
 fn with_warnings(mut reply: Reply) -> Reply {
     let result = match &mut reply {
         Ok(outcome) => &mut outcome.result,
         Err(failure) => &mut failure.result,
     };
-    for path in format::take_damaged() {
+    let damaged = format::take_damaged()
+        .into_iter()
+        .map(|path| format!("the record {path} is damaged, and was ignored"));
+    for text in damaged.chain(crate::module_utils::warnings::take()) {
         let warnings = result.entry("warnings").or_insert_with(|| Json::Array(Vec::new()));
         if let Json::Array(warnings) = warnings {
-            warnings.push(format!("the record {path} is damaged, and was ignored").into());
+            warnings.push(text.into());
         }
     }
     reply
@@ -87,5 +90,16 @@ mod tests {
         let failure = run(Modules(&[]), request, PathBuf::new(), Progress::default())
             .expect_err("there is none");
         assert_eq!(failure.msg, "this agent has no module nosuch");
+    }
+
+    #[test]
+    fn pending_warning_is_added_to_one_result() {
+        crate::module_utils::warnings::add("mind this".to_owned());
+
+        let [first, second] = [(); 2]
+            .map(|()| with_warnings(Err(Failure::new("failed"))).expect_err("a failure").result);
+
+        assert_eq!(first["warnings"][0], "mind this");
+        assert!(second.is_empty());
     }
 }

@@ -46,6 +46,7 @@ pub mod text_file;
 pub mod times;
 pub mod users;
 pub mod validation;
+pub mod warnings;
 
 pub use call::Call;
 pub use coerce::coerced;

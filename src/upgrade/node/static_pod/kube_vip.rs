@@ -11,11 +11,13 @@ use std::time::Duration;
 use crate::kubectl::Kubectl;
 use crate::wait::{self, Limit};
 use crate::{kubelet, layout, signal};
-use kup_host::module_utils::{Context, processes};
+use kup_host::module_utils::{Context, processes, warnings};
 
 const PROGRAM: &str = "kube-vip";
 /// The kubelet restarts it at once, so it can win the election again. After the second time, the kubelet waits ten seconds.
 const ATTEMPTS: usize = 2;
+/// Time for it to release the Lease through the API, and then to remove the address. SIGKILL would leave both on this node.
+const TIME_TO_END: Duration = Duration::from_secs(30);
 /// Time for another node to take the address.
 const HANDOVER: Limit = Limit::new(Duration::from_secs(20), Duration::from_millis(100));
 /// Prints the node, the readiness and the images of each pod.
@@ -34,7 +36,13 @@ pub(super) fn step_down(is_served: &dyn Fn() -> bool) {
     if pods.is_ok_and(|pods| has_peer(&pods.stdout, &kubelet::node_name(None))) {
         let address = settings.get("address").or(settings.get("vip_address"));
         let process = || instance().map(|(process, _)| process);
-        hand_over(&process, &|| address.is_some_and(|address| is_local(address)), is_served);
+        let has_address = || address.is_some_and(|address| is_local(address));
+        if !hand_over(HANDOVER, &process, &has_address, is_served) {
+            warnings::add(format!(
+                "kube-vip has not handed over {}: the address can be unavailable until its Lease expires",
+                address.map_or("its address", String::as_str)
+            ));
+        }
     }
 }
 
@@ -66,20 +74,29 @@ fn is_local(address: &str) -> bool {
     resolved.any(|address| UdpSocket::bind(address).is_ok())
 }
 
-/// Also terminates an instance without the cluster's address, because it can hold those of Services.
+/// Returns whether the address has left this node. Also terminates an instance without the cluster's address, because it can hold
+/// those of Services.
 fn hand_over(
+    limit: Limit,
     process: &dyn Fn() -> Option<u32>,
     has_address: &dyn Fn() -> bool,
     is_served: &dyn Fn() -> bool,
-) {
+) -> bool {
     for _ in 0..ATTEMPTS {
-        let Some(process) = process() else { return };
-        signal::terminate(process);
+        // An instance that was killed has left the address here, and only the next one can remove it.
+        let mut found = None;
+        wait::until(limit, || {
+            found = process();
+            found.is_some() || !has_address()
+        });
+        let Some(process) = found else { break };
+        signal::terminate_within(process, TIME_TO_END);
 
-        if !wait::until(HANDOVER, is_served) || !has_address() {
-            return;
+        if !wait::until(limit, is_served) || !has_address() {
+            break;
         }
     }
+    !has_address()
 }
 
 #[cfg(test)]
@@ -90,26 +107,36 @@ mod tests {
 
     use super::*;
 
-    /// Returns how often an instance is terminated that wins this many elections.
-    fn terminations(wins: usize) -> usize {
-        let (started, ends) = (Cell::new(0), RefCell::new(Vec::new()));
+    /// Returns how often an instance is terminated that wins this many elections, and whether the address has left. The kubelet
+    /// starts the second instance only after a while.
+    fn terminations(wins: usize) -> (usize, bool) {
+        let (looks, started, ends) =
+            (Cell::new(0), RefCell::new(Vec::new()), RefCell::new(Vec::new()));
         let process = || {
+            if looks.replace(looks.get() + 1) == 1 {
+                return None;
+            }
             let mut child = Command::new("sleep").arg("600").spawn().expect("a process");
             let id = child.id();
-            started.set(started.get() + 1);
+            started.borrow_mut().push(id);
             ends.borrow_mut().push(thread::spawn(move || child.wait().expect("a status")));
             Some(id)
         };
+        let is_served = || {
+            assert!(!started.borrow().iter().any(|id| signal::exists(*id)), "asked too early");
+            true
+        };
 
-        hand_over(&process, &|| started.get() <= wins, &|| true);
+        let limit = Limit::from_attempts(3, Duration::ZERO);
+        let has_left = hand_over(limit, &process, &|| started.borrow().len() <= wins, &is_served);
 
         let ends = ends.into_inner().into_iter().map(|end| end.join().expect("its end"));
-        ends.filter(|status| !status.success()).count()
+        (ends.filter(|status| !status.success()).count(), has_left)
     }
 
     #[test]
     fn instance_that_wins_again_is_terminated_only_once_more() {
-        assert_eq!([0, 1, 9].map(terminations), [1, 2, 2]);
+        assert_eq!([0, 1, 9].map(terminations), [(1, true), (2, true), (2, false)]);
     }
 
     #[test]
