@@ -15,6 +15,27 @@ const LEFT: &str = "
     ctr -n k8s.io snapshots ls | grep -c kup-play
     ctr -n k8s.io leases ls | grep -c kup-play
     ls -A /tmp /etc/kubernetes/manifests /etc/apt/sources.list.d";
+/// Installs a ctr that works like that of containerd 2.2: a daemon mounts the image on the host, and ctr binds that directory.
+const DAEMON_MOUNTS: &str = r#"
+    set -e
+    mkdir /run/mounter; cd /run/mounter; mkfifo requests answers; touch mounted
+    systemd-run --unit mounter sh -c 'cd /run/mounter; while :; do sh <requests >answers 2>&1; done'
+    cat >ctr <<'END'
+#!/bin/sh
+daemon() { echo "$1" >/run/mounter/requests; cat /run/mounter/answers; }
+for target; do :; done
+own=/run/mounter/${target##*/}
+case "$*" in
+*"images mount"*)
+    words=$*
+    daemon "mkdir $own && /usr/bin/ctr ${words% *} $own && echo $own >>mounted"
+    exec mount --rbind $own $target ;;
+*"leases rm"*) daemon "/usr/bin/ctr -n k8s.io images unmount --rm $own; rmdir $own" ;;
+*) exec /usr/bin/ctr "$@" ;;
+esac
+END
+    test -x /usr/bin/ctr
+    install ctr /usr/local/bin/ctr"#;
 const DEFINITION: &str = include_str!("../../data/trial/definition.yaml");
 
 fn trial(lab: &Lab) -> Test {
@@ -31,6 +52,21 @@ fn healthy_cluster_with_signed_repository_has_no_finding() {
 
     assert!(found.findings.is_empty(), "{found:#?}");
     assert_eq!(lab.ssh("cp1", LEFT), before);
+    lab.release();
+}
+
+#[test]
+fn images_are_read_when_the_daemon_mounts_them() {
+    let lab = Lab::new(1, 1);
+    lab.ssh("cp1", DAEMON_MOUNTS);
+    let before = lab.ssh("cp1", LEFT);
+
+    let found = Findings::from_run(&trial(&lab));
+
+    assert!(found.findings.is_empty(), "{found:#?}");
+    assert_eq!(lab.ssh("cp1", LEFT), before);
+    lab.ssh("cp1", "test -s /run/mounter/mounted");
+    lab.ssh("cp1", "systemctl stop mounter && rm -r /run/mounter /usr/local/bin/ctr");
     lab.release();
 }
 

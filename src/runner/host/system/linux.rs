@@ -66,10 +66,10 @@ pub fn detach(at: &Path) -> io::Result<()> {
     Ok(rustix::mount::unmount(at, UnmountFlags::DETACH)?)
 }
 
-/// Stops the mounts of this namespace from propagating to others.
-pub fn make_mounts_private() -> io::Result<()> {
-    let private = MountPropagationFlags::PRIVATE | MountPropagationFlags::REC;
-    Ok(rustix::mount::mount_change("/", private)?)
+/// Stops the mounts of this namespace from propagating to others. It still receives those of the namespace that it was copied from.
+pub fn make_mounts_slaves() -> io::Result<()> {
+    let slave = MountPropagationFlags::DOWNSTREAM | MountPropagationFlags::REC;
+    Ok(rustix::mount::mount_change("/", slave)?)
 }
 
 /// Moves the current thread into a network namespace.

@@ -61,7 +61,7 @@ pub fn detach(_: &Path) -> io::Result<()> {
     needs_linux()
 }
 
-pub fn make_mounts_private() -> io::Result<()> {
+pub fn make_mounts_slaves() -> io::Result<()> {
     needs_linux()
 }
 

@@ -121,7 +121,9 @@ impl Drop for View<'_> {
         let directory = self.directory.display().to_string();
         let _ = kup_host::system::detach(&self.directory);
         let _ = self.run(&["snapshots"], &["rm", &directory]);
-        let lease = Process::new("ctr").args(["-n", "k8s.io", "leases", "rm", &directory]);
+        // From 2.2 on, the daemon has a mount of its own, until it collects the garbage of the lease.
+        let lease =
+            Process::new("ctr").args(["-n", "k8s.io", "leases", "rm", "--sync", &directory]);
         let _ = lease.in_context(self.context).timeout(TIMEOUT).run();
     }
 }

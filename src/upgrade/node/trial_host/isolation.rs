@@ -8,7 +8,7 @@ use std::process::Command;
 use std::thread;
 
 use kup_host::module_utils::Failure;
-use kup_host::system::{enter_network, make_mounts_private, mount};
+use kup_host::system::{enter_network, make_mounts_slaves, mount};
 
 /// The trial's own temporary directory, in memory. It is open to all users, because apt checks signatures there as `_apt`.
 const TEMPORARY: &str = "/tmp";
@@ -29,7 +29,8 @@ pub(super) fn enter() -> Result<(), Failure> {
     if namespace("1").is_ok_and(|host| host == own) {
         return Err(Failure::new("cannot isolate the trial: it has the mounts of the host"));
     }
-    make_mounts_private().map_err(failed("mounts"))?;
+    // From 2.2 on, containerd's daemon mounts an image on the host, and ctr only binds that directory.
+    make_mounts_slaves().map_err(failed("mounts"))?;
 
     mount("tmpfs", Path::new(TEMPORARY), Some(c"mode=1777,size=80%")).map_err(failed(TEMPORARY))?;
     DirBuilder::new().mode(0o700).create(FILES).map_err(failed(FILES))

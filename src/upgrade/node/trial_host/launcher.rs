@@ -63,8 +63,9 @@ pub(super) fn start(context: &Context, setup: &Setup) -> Result<Outcome, Failure
     let failed = |error: io::Error| Failure::new(format!("cannot start a trial: {error}"));
     // The program's own path may have been replaced.
     let program = format!("/proc/{}/exe", std::process::id());
+    // By default, unshare makes the mounts private, which cannot be undone.
     let mut process = Command::new("unshare")
-        .args(["--mount", &program, COMMAND])
+        .args(["--mount", "--propagation", "slave", &program, COMMAND])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
