@@ -49,6 +49,27 @@ fn snapshot_restores_objects_and_lookups_work_at_once() {
 }
 
 #[test]
+fn etcd_is_restored_while_the_api_server_crash_loops() {
+    let (lab, before) = upgraded();
+    lab.kubectl(&["-n", "shop", "create", "configmap", "later"]);
+    let images =
+        format!("registry.k8s.io/kube-scheduler:{0} registry.k8s.io/kube-apiserver:{0}", new());
+    lab.ssh(
+        "cp1",
+        &format!("ctr -n k8s.io images tag --force {images} && kill -9 $(pidof kube-apiserver)"),
+    );
+
+    // The rollback restarts the kubelet, which then removes no pod until it has reached the API.
+    let output = lab.kup("rollback --yes -e rollback_case=C").run();
+
+    println!("{output}");
+    assert_has(&output, &["no API server runs on cp1", "writes since the snapshot are lost"]);
+    lab.assert_version(old());
+    lab.assert_objects(&before);
+    assert_eq!(lab.ssh("cp1", "ls -A /etc/kubernetes/manifests.stopped"), "");
+}
+
+#[test]
 fn trial_lists_what_only_the_new_version_has() {
     assert_eq!(minor(new()), "v1.33", "the kind, the field and its gate are new in that version");
     let (lab, _) = upgraded();

@@ -28,6 +28,14 @@ pub(super) fn probe(root: Root) -> Option<Probe> {
     (!urls.any(|url| url == bare)).then(|| own.at(&server))
 }
 
+/// Returns whether an API server is ready at the address in the kubelet's kubeconfig.
+pub(crate) fn serves_kubelet(root: Root) -> bool {
+    let server = Kubeconfig::server(&root.path(layout::KUBELET_CONF));
+    let manifest = super::manifest(root, API_SERVER).filter(Manifest::has_container);
+    let own = manifest.map(|manifest| Probe::new(|name| manifest.flag(name)));
+    own.zip(server).is_some_and(|(probe, server)| probe.finds_server_at(&server))
+}
+
 /// Moves the endpoint to another node, if kube-vip holds it. An endpoint that is down stays as it is.
 pub(crate) fn leave() {
     if let Some(probe) = probe(Root::HOST).filter(Probe::is_ready) {

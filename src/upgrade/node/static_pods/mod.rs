@@ -1,28 +1,27 @@
 //! `static_pods`: stops static pods of the control plane on this host by moving their manifests
 //! away from the kubelet's directory, and starts them by moving the manifests back.
 
+mod kubelet_fallback;
 mod new_image;
 
-use std::time::Duration;
+use std::time::Instant;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::signal;
 use super::static_pod;
-use super::wait::{self, Limit};
-use crate::layout::{KUBELET, Root};
+use crate::layout::Root;
+use kubelet_fallback::Fallback;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::process::Process;
 use kup_host::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part, Repeat,
-    SchemaOf, needs_nothing, processes, schema_of,
+    SchemaOf, needs_nothing, schema_of,
 };
 use new_image::NewImage;
 
-const PAUSE: Duration = Duration::from_millis(250);
-
-/// Stops or starts static pods, and waits until they have stopped or started.
+/// Stops or starts static pods, and waits until they have stopped or started. It terminates a pod that the kubelet does not stop, and
+/// restarts a kubelet that has no API and does not start one.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct StaticPods {
@@ -103,8 +102,9 @@ impl Module for StaticPods {
         }
 
         if !context.check {
+            let moved_at = Instant::now();
             for name in &self.names.0 {
-                self.wait(name, context)
+                self.wait(name, moved_at, context)
                     .map_err(|failure| Failure { changed: !moved.is_empty(), ..failure })?;
             }
         }
@@ -115,23 +115,16 @@ impl Module for StaticPods {
 impl StaticPods {
     /// Waits for the process, since containers are processes of the host with any container
     /// runtime.
-    fn wait(&self, name: &str, context: &Context) -> Result<(), Failure> {
-        let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
-        let limit = Limit::new(Duration::from_secs(seconds), PAUSE);
-        let wanted = self.state == State::Started;
-        let has_arrived = || {
-            // A kubelet that has lost its files or its certificate does not start, and its pods continue.
-            if !wanted && processes::outside_of_containers(KUBELET).next().is_none() {
-                let of_host: Vec<_> = processes::outside_of_containers(name).collect();
-                let of_pod =
-                    static_pod::running(name).into_iter().filter(|id| !of_host.contains(id));
-                of_pod.for_each(signal::terminate);
-            }
-            static_pod::is_running(name) == wanted
+    fn wait(&self, name: &str, moved_at: Instant, context: &Context) -> Result<(), Failure> {
+        let timeout = self.timeout.seconds();
+        let fallback = Fallback::new(moved_at, timeout);
+        let has_arrived = match self.state {
+            State::Stopped => fallback.wait_for_stop(name),
+            State::Started => fallback.wait_for_start(name),
         };
-        match wait::until(limit, has_arrived) {
+        match has_arrived {
             true => Ok(()),
-            false => Err(timeout_failure(name, self.state, seconds, context)),
+            false => Err(timeout_failure(name, self.state, timeout.as_secs(), context)),
         }
     }
 }

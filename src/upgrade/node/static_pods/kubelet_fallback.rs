@@ -1,0 +1,137 @@
+//! Waits for static pods whose manifests were moved, and steps in if the kubelet does not follow.
+//!
+//! A kubelet that has not reached the API since its start removes no pod. It does not restart the containers of a removed manifest
+//! either, so they can be terminated. It still counts that pod as running, and starts no other one of that name until it is restarted.
+
+use std::fs;
+use std::time::{Duration, Instant};
+
+use crate::layout::{KUBELET, Root};
+use crate::static_pod::{self, endpoint};
+use crate::wait::{self, Limit};
+use crate::{kubelet, signal};
+use kup_host::module_utils::processes;
+
+/// Time for the kubelet to follow a manifest. It gives a pod 30 seconds to terminate.
+const PATIENCE: Duration = Duration::from_secs(35);
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// The times of a wait for a pod.
+pub(super) struct Fallback {
+    /// Time from which the kubelet is no longer relied on.
+    begins: Instant,
+    limit: Limit,
+}
+
+impl Fallback {
+    pub(super) fn new(moved_at: Instant, timeout: Duration) -> Self {
+        Self { begins: moved_at + PATIENCE.min(timeout / 2), limit: Limit::new(timeout, PAUSE) }
+    }
+
+    /// Returns whether the pod has stopped in time.
+    pub(super) fn wait_for_stop(&self, name: &str) -> bool {
+        // A kubelet that has lost its files or its certificate does not start, and its pods continue.
+        let has_kubelet = || processes::outside_of_containers(KUBELET).next().is_some();
+        let terminate = || processes_of_pod(name).into_iter().for_each(signal::terminate);
+        self.stop(has_kubelet, || static_pod::is_running(name), terminate)
+    }
+
+    /// Returns whether the pod has started in time.
+    pub(super) fn wait_for_start(&self, name: &str) -> bool {
+        let has_api = || endpoint::serves_kubelet(Root::HOST);
+        self.start(has_api, || static_pod::is_running(name), kubelet::restart)
+    }
+
+    fn stop(
+        &self,
+        has_kubelet: impl Fn() -> bool,
+        is_running: impl Fn() -> bool,
+        terminate: impl Fn(),
+    ) -> bool {
+        wait::until(self.limit, || {
+            if is_running() && (self.is_due() || !has_kubelet()) {
+                terminate();
+            }
+            !is_running()
+        })
+    }
+
+    fn start(
+        &self,
+        has_api: impl Fn() -> bool,
+        is_running: impl Fn() -> bool,
+        restart_kubelet: impl Fn(),
+    ) -> bool {
+        let mut is_decided = false;
+        wait::until(self.limit, || {
+            if !is_decided && self.is_due() && !is_running() {
+                is_decided = true;
+                // With an API, the kubelet catches up by itself, and a restart would take the node's pods out of their Services.
+                if !has_api() {
+                    restart_kubelet();
+                }
+            }
+            is_running()
+        })
+    }
+
+    fn is_due(&self) -> bool {
+        Instant::now() >= self.begins
+    }
+}
+
+/// Returns the processes of a static pod. A service of the host, or a pod of the API in the host's network, can run the same program.
+fn processes_of_pod(name: &str) -> Vec<u32> {
+    let of_host: Vec<_> = processes::outside_of_containers(name).collect();
+    let other_pods = kubelet::pods();
+    let is_of_other_pod = |process: &u32| {
+        let mounts = fs::read_to_string(format!("/proc/{process}/mountinfo")).unwrap_or_default();
+        other_pods.iter().any(|uid| mounts.contains(&format!("/{uid}/etc-hosts ")))
+    };
+
+    let mut found = static_pod::running(name);
+    found.retain(|process| !of_host.contains(process) && !is_of_other_pod(process));
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    const LATER: Duration = Duration::from_secs(86_400);
+
+    /// Returns a wait of three attempts, in which the kubelet has this much time.
+    fn fallback(patience: Duration) -> Fallback {
+        Fallback {
+            begins: Instant::now() + patience,
+            limit: Limit::from_attempts(3, Duration::ZERO),
+        }
+    }
+
+    #[test]
+    fn pod_is_terminated_only_when_the_kubelet_is_late_or_missing() {
+        let is_stopped = |patience, has_kubelet| {
+            let is_running = Cell::new(true);
+            fallback(patience).stop(|| has_kubelet, || is_running.get(), || is_running.set(false))
+        };
+
+        assert!(is_stopped(Duration::ZERO, true) && is_stopped(LATER, false));
+        assert!(!is_stopped(LATER, true));
+    }
+
+    #[test]
+    fn late_kubelet_is_restarted_once_when_it_has_no_api() {
+        let restarts = |patience, has_api, is_running| {
+            let count = Cell::new(0);
+            fallback(patience).start(|| has_api, || is_running, || count.set(count.get() + 1));
+            count.get()
+        };
+
+        assert_eq!(restarts(Duration::ZERO, false, false), 1);
+        assert_eq!(restarts(Duration::ZERO, true, false), 0);
+        assert_eq!(restarts(Duration::ZERO, false, true), 0);
+        assert_eq!(restarts(LATER, false, false), 0);
+    }
+}
