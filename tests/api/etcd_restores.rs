@@ -55,11 +55,15 @@ fn interrupted_restore_is_detected_and_completed() {
     user.upgrade().run();
     let rollback = user.args("rollback --yes -v");
 
-    // An interrupted replacement of a member looks similar, but the others still take writes.
-    hosts.change("cp3", |host| host.member.stopped.extend(["etcd".to_owned()]));
+    // Manifests that somebody has moved look similar, but the hosts have no mark.
+    for name in MEMBERS {
+        hosts.change(name, |host| host.member.stopped.extend(["kube-apiserver".to_owned()]));
+    }
     rollback.code(2).run().assert_message("which --yes does not confirm");
     assert_eq!(MEMBERS.map(|name| hosts.host(name).member.restored.is_some()), [false; 3]);
-    hosts.change("cp3", |host| host.member.stopped.clear());
+    for name in MEMBERS {
+        hosts.change(name, |host| host.member.stopped.clear());
+    }
 
     // The first two calls check the snapshot.
     hosts.fail(Call { turn: 2, ..Call::first("cp2", "etcd_snapshot") });

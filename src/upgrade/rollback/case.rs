@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::input::World;
 use super::plan::Plan;
+use super::stopped;
 use crate::upgrade::precheck::few;
 use kup_host::version::Version;
 use kup_node::layout;
@@ -104,14 +105,7 @@ impl Plan {
 
 /// Returns the reasons why the previous API servers could not use the current data of etcd.
 fn reasons_to_restore(world: &World, version: Version) -> Vec<String> {
-    let mut reasons = Vec::new();
-    let stopped = world.reachable_control_planes().filter(|(_, host)| !host.now.stopped.is_empty());
-    reasons.extend(stopped.map(|(name, host)| {
-        format!(
-            "a previous restore was interrupted: on {name}, these components are stopped: {}",
-            host.now.stopped.join(", ")
-        )
-    }));
+    let mut reasons = stopped::reasons_to_restore(world);
     let alarms: BTreeSet<_> = world
         .reachable_control_planes()
         .filter_map(|(_, host)| host.etcd.as_ref())

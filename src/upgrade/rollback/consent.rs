@@ -1,6 +1,6 @@
 //! The user's consent to a restore of etcd, which loses later writes. `--yes` alone does not give it.
 
-use super::{Case, Plan, World};
+use super::{Case, Plan, World, stopped};
 use crate::actions::{Context, Error};
 use crate::upgrade::options::{CONFIRMED_BY_YES, quoted};
 
@@ -11,11 +11,8 @@ pub(super) fn refusal(
     world: &World,
     plan: &Plan,
 ) -> Result<Option<String>, Error> {
-    // A restore stops all control plane nodes. The replacement of a member stops one, while the others take writes.
-    let mut planes = world.reachable_control_planes().peekable();
-    let is_interrupted =
-        planes.peek().is_some() && planes.all(|(_, host)| !host.now.stopped.is_empty());
-    if plan.case != Case::C || world.case == Some(Case::C) || is_interrupted {
+    if plan.case != Case::C || world.case == Some(Case::C) || stopped::is_same_restore(world, plan)
+    {
         return Ok(None);
     }
 

@@ -24,6 +24,7 @@ mod selection;
 #[cfg(test)]
 mod sequences;
 mod steps;
+mod stopped;
 mod storage;
 #[cfg(test)]
 mod testing;

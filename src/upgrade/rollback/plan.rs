@@ -11,7 +11,7 @@ use super::host_plan::{HostPlan, host_plan};
 use super::input::World;
 use super::phases::Phases;
 use super::versions::{kubelet_version, versions_between};
-use super::{backups, certificates, nodes, selection, storage};
+use super::{backups, certificates, nodes, selection, stopped, storage};
 use crate::kubernetes::cluster::Cluster;
 use kup_host::version::Version;
 
@@ -168,6 +168,7 @@ impl Plan {
         }
         problems.extend(selection::problems(world, &plan, version));
         problems.extend(plan.missing_backup(world, version));
+        problems.extend(stopped::problems(world, &plan));
         if plan.case == Case::C {
             problems.extend(without_members(world, &plan));
             problems.extend(backups::older_than_states(world, &plan));
@@ -343,13 +344,6 @@ mod tests {
         assert!(problems[0].contains("a newer backup must exist"), "{problems:?}");
         world.named = true;
         assert_eq!(plan(&world).case, Case::C);
-    }
-
-    #[test]
-    fn case_is_c_when_previous_restore_was_interrupted() {
-        let mut stopped = host();
-        stopped.now.stopped = vec!["etcd".to_owned()];
-        assert_eq!(plan(&world(&[("cp1", stopped)])).case, Case::C);
     }
 
     #[test]

@@ -23,7 +23,7 @@ fn now(version: &str, etcd: &str) -> Now {
         kubeadm: Some(version.to_owned()),
         kubelet: Some(version.to_owned()),
         components,
-        stopped: Vec::new(),
+        ..Now::default()
     }
 }
 

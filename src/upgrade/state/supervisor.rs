@@ -31,7 +31,7 @@ const IS_ROLLBACK: &str = "{{ kup.rollback is not none }}";
 const IS_UNATTENDED: &str =
     "{{ not kup.only_asks and upgrade_confirm and not kup_play_attended | default(false) }}";
 /// Arguments that come from the state, as the settings feed others: module, argument and template.
-const FED_BY_STATE: [(&str, &str, &str); 13] = [
+const FED_BY_STATE: [(&str, &str, &str); 14] = [
     ("api_ready", "was_ready", "{{ kup.has_api }}"),
     ("drain_plan", "host_work", "{{ {} if kup.rollback else kup.host_work }}"),
     ("precheck", "host_work", "{{ kup.host_work }}"),
@@ -47,6 +47,7 @@ const FED_BY_STATE: [(&str, &str, &str); 13] = [
     ("node_test", "rollback", IS_ROLLBACK),
     ("upgrade_guard", "rollback", IS_ROLLBACK),
     ("verify_versions", "rollback", IS_ROLLBACK),
+    ("static_pods", "snapshot", "{{ kup.snapshot_sha256 }}"),
     ("rollback_decision", "began", "{{ kup.backup_began }}"),
     ("rollback_decision", "earlier", "{{ kup.decision }}"),
 ];

@@ -24,9 +24,12 @@ pub struct Now {
     pub kubelet: Option<String>,
     /// Image tags in the manifests of static pods, including stopped ones.
     pub components: BTreeMap<String, String>,
-    /// Components that were stopped by `static_pods`.
+    /// Components whose manifests are where `static_pods` moves them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub stopped: Vec<String>,
+    /// SHA-256 of the snapshot of etcd, if its restore has stopped them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restoring: Option<String>,
 }
 
 /// The versions on a host that the plan of an upgrade depends on.
@@ -76,6 +79,7 @@ impl Now {
             kubelet: version(kubelet::version(context).ok().flatten()),
             components: static_pod::tags(Root::HOST),
             stopped: static_pod::stopped(Root::HOST),
+            restoring: static_pod::restore_mark::snapshot(Root::HOST)?,
         })
     }
 

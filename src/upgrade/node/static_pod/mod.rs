@@ -23,6 +23,7 @@ mod manifest;
 pub(crate) mod outage;
 mod process;
 mod readiness;
+pub(crate) mod restore_mark;
 pub(crate) mod revival;
 
 use std::collections::BTreeMap;
@@ -72,16 +73,11 @@ pub(crate) fn tags(root: Root) -> BTreeMap<String, String> {
     images.filter_map(|(name, image)| Some((name, Image::new(&image).tag?.to_owned()))).collect()
 }
 
-/// Returns the names of the stopped components.
+/// Returns the names of kubeadm's components that are stopped. People keep other manifests in the same directory.
 pub(crate) fn stopped(root: Root) -> Vec<String> {
-    let entries =
-        fs::read_dir(root.path(layout::STOPPED_MANIFESTS)).into_iter().flatten().flatten();
-    let files = entries.filter_map(|entry| entry.file_name().into_string().ok());
-    let names = files.filter_map(|file| file.strip_suffix(".yaml").map(str::to_owned));
-
-    let mut names: Vec<_> = names.filter(|name| !running_path(root, name).exists()).collect();
-    names.sort();
-    names
+    let is_stopped =
+        |name: &&str| stopped_path(root, name).exists() && !running_path(root, name).exists();
+    layout::STATIC_PODS.into_iter().filter(is_stopped).map(str::to_owned).collect()
 }
 
 /// Moves a manifest out of the kubelet's directory, except in check mode. Returns whether it was there.
@@ -196,6 +192,17 @@ mod tests {
 
         assert_eq!((start(root, "etcd", false), start(root, "etcd", false)), (Ok(true), Ok(false)));
         assert_eq!(node.read(layout::ETCD_MANIFEST), "the pod");
+    }
+
+    #[test]
+    fn other_manifests_and_copies_are_not_stopped_components() {
+        let node = FakeNode::new();
+        node.write(layout::ETCD_MANIFEST, "the pod");
+        for name in ["haproxy", "etcd", "kube-apiserver.old"] {
+            node.write(&format!("{}/{name}.yaml", layout::STOPPED_MANIFESTS), "a pod");
+        }
+
+        assert_eq!(stopped(node.root()), [""; 0]);
     }
 
     #[test]

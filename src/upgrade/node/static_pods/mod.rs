@@ -9,7 +9,7 @@ use std::time::Instant;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::static_pod;
+use super::static_pod::{self, restore_mark};
 use crate::layout::Root;
 use kubelet_fallback::Fallback;
 use kup_host::module_utils::args::{Flag, Number, TextList};
@@ -39,6 +39,9 @@ pub(super) struct StaticPods {
     /// Shorten the outage of the API server while the image changes. Default: `true`.
     #[serde(default = "Flag::yes")]
     shorten_outages: Flag,
+    /// SHA-256 of the snapshot of etcd for whose restore the control plane is stopped. The host keeps it until all components are
+    /// started again, so that a rollback can complete an interrupted restore. Default: none.
+    snapshot: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -83,6 +86,11 @@ impl Module for StaticPods {
             if is_moved {
                 moved.push(name.clone());
             }
+        }
+
+        if !context.check {
+            restore_mark::update(Root::HOST, self.snapshot.as_deref())
+                .map_err(|failure| Failure { changed: !moved.is_empty(), ..failure })?;
         }
 
         // The pod need not run with the image that is replaced.

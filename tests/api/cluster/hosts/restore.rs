@@ -21,6 +21,8 @@ const API_SERVER: &str = "kube-apiserver";
 pub(crate) struct Member {
     /// Static pods that are stopped.
     pub(crate) stopped: BTreeSet<String>,
+    /// Checksum of the snapshot for whose restore they are stopped.
+    pub(crate) restoring: Option<String>,
     /// Token and peers of its last restore.
     pub(crate) restored: Option<(Json, Json)>,
     /// Whether it has the alarm CORRUPT, until a restore.
@@ -100,6 +102,9 @@ impl Script {
                 self.start(name, host, pod);
             }
         }
+
+        let snapshot = arguments["snapshot"].as_str().filter(|_| !host.member.stopped.is_empty());
+        host.member.restoring = snapshot.map(str::to_owned);
     }
 
     fn start(&mut self, name: &str, host: &Host, pod: &str) {

@@ -144,6 +144,7 @@ fn now(host: &Host) -> Now {
             .map(|(name, version)| (name.clone(), format!("v{version}")))
             .collect(),
         stopped: host.member.stopped.iter().cloned().collect(),
+        restoring: host.member.restoring.clone(),
         ..Now::default()
     }
 }
