@@ -147,7 +147,7 @@ on_lab() {
     furnish) alone; furnish_later "$@" ;;
     status) status ;;
     path) path "$host" ;;
-    watch) xargs -a "$LAB/hosts.list" "$LAB_HOME/watch" "$LAB/hosts" 10.96.0.10 ;;
+    watch) watch_cluster ;;
     kubectl) host_ssh cp1 kubectl --kubeconfig /etc/kubernetes/admin.conf "$@" ;;
     ssh | cut | heal | kill | start | stop)
         lab_hosts | grep -qx -- "$host" || die "this lab has no host '$host'; it has $(lab_hosts | xargs)"
@@ -162,6 +162,12 @@ on_lab() {
         esac
         ;;
     esac
+}
+
+watch_cluster() {
+    local options=()
+    ! has_trait network-plugin || options=(--cgroups)
+    xargs -a "$LAB/hosts.list" "$LAB_HOME/watch" "${options[@]}" "$LAB/hosts" 10.96.0.10
 }
 
 as_root() { ((EUID == 0)) || die "the lab needs root, for namespaces, mounts and bridges"; }
