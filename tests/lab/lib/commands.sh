@@ -251,6 +251,7 @@ create() {
     start_all
     run_traits before_init "${traits[@]}"
     cluster_init
+    run_traits before_network "${traits[@]}"
     run_traits after_join "${traits[@]}"
     await_cluster ''
     furnish "${traits[@]}"

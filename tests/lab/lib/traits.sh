@@ -1,8 +1,9 @@
 # shellcheck shell=bash
 # Furnishes a cluster with traits of real ones. A trait is a file in ../traits that defines some of these functions:
-#   before_init  changes the hosts before kubeadm creates the cluster
-#   after_join   adds what the nodes need to become Ready
-#   after_init   changes the cluster, without waiting for it
+#   before_init     changes the hosts before kubeadm creates the cluster
+#   before_network  changes the cluster after the joins, before a network plugin starts
+#   after_join      adds what the nodes need to become Ready
+#   after_init      changes the cluster, without waiting for it
 
 lab_traits() { cat "$LAB/traits" 2>/dev/null || true; }
 has_trait() { lab_traits | grep -qx "$1"; }
