@@ -93,7 +93,10 @@ let_dns_read_slices() {
 # still shows the old state.
 # shellcheck disable=SC2120 # given by template.sh
 await_cluster() {
-    wait_for 180 "all nodes and the pods of kube-system to be Ready" \
+    local seconds=180
+    # A plugin may compile its eBPF programs on each host, at each boot.
+    ! has_trait network-plugin || seconds=600
+    wait_for "$seconds" "all nodes and the pods of kube-system to be Ready" \
         cluster_ready "$(now)" "${1:-}" ||
         { cluster_get nodes,pods -A >&2 || true; die "the cluster is not Ready"; }
 }
