@@ -11,6 +11,7 @@ mod edits;
 pub(crate) mod guard;
 pub(crate) mod inventory;
 mod keep_edits;
+mod lists;
 #[cfg(test)]
 mod model;
 pub(crate) mod options;

@@ -1,5 +1,6 @@
 //! Findings of the checks.
 
+pub(crate) use crate::upgrade::lists::few;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -111,17 +112,6 @@ pub(super) fn reconfigure(change: &str, options: &str) -> String {
          kup-play reconfigure --export settings.yml{options}\n\
          kup-play reconfigure settings.yml{options}"
     )
-}
-
-/// Joins names with commas; of a long list, only the first few are shown.
-pub(crate) fn few<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
-    const SHOWN: usize = 8;
-    let names: Vec<_> = names.into_iter().collect();
-    let shown: Vec<_> = names.iter().take(SHOWN).map(AsRef::as_ref).collect();
-    match names.len().saturating_sub(SHOWN) {
-        0 => shown.join(", "),
-        more => format!("{} and {more} more", shown.join(", ")),
-    }
 }
 
 #[cfg(test)]
