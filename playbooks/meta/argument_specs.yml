@@ -402,9 +402,10 @@ argument_specs:
         type: str
         choices: [room, inventory]
         default: room
-        feeds: [precheck.order]
+        feeds: [precheck.order, drain_plan.order]
         description: >-
-          Order of the workers: those with the most free room first, so that fewer pods move twice, or that of the inventory.
+          Order of the workers: those with the most free room first, so that fewer pods move twice, or that of the inventory. With
+          `room`, a worker with [a known primary](drains.md#the-majority-of-a-statefulset) follows its peers, also in a maintenance.
       worker_canary:
         type: str
         default: ""

@@ -175,3 +175,70 @@ fn drain_continues_when_members_are_never_ready_alone_or_at_once() {
     cluster.release("quorum");
     run.exits_with(0);
 }
+
+#[test]
+fn majority_stays_ready_and_its_primary_goes_last() {
+    let cluster = Cluster::start();
+    deploy(&cluster, &App::new("trio"), 3);
+    deploy(&cluster, &App::new("five"), 5);
+    cluster.apply(&json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "leader"},
+        "spec": {"selector": {"app": "trio", "role": "leader"}, "ports": [{"port": 1}]}}));
+    set_role(&cluster, "trio-0", "leader");
+    ["trio", "five"].iter().for_each(|set| cluster.hold_on("w2", set, Hold::Unready));
+    let history = cluster.history(Kind::POD);
+
+    let mut run = cluster.play("w1", DRAIN).arg("-v").start();
+    run.wait_for_message("is needed for a majority of StatefulSet default/trio");
+    assert!(cluster.pods("trio").iter().any(|pod| pod.name == "trio-0" && pod.is_available()));
+    ["trio", "five"].iter().for_each(|set| cluster.release(set));
+
+    run.exits_with(0).assert_no_message("fell to");
+    assert_eq!(history.fewest_available(["trio", "five"]), [2, 3]);
+}
+
+#[test]
+fn drain_continues_and_warns_when_the_majority_cannot_be_kept() {
+    let cluster = Cluster::start();
+    deploy(&cluster, &App::new("bound").pinned_to("w1"), 3);
+    for set in ["degraded", "slow"] {
+        deploy(&cluster, &App::new(set), 2);
+    }
+    cluster.cordon("w1");
+    for set in ["degraded", "slow"] {
+        cluster.patch(Kind("apps/v1", "StatefulSet"), set, json!({"spec": {"replicas": 3}}));
+        cluster.wait_for_pods(set, 3);
+    }
+    cluster.patch(Kind::NODE, "w1", json!({"spec": {"unschedulable": null}}));
+    let hosts = cluster.hosts();
+    let plan = hosts.user(&cluster).args("plan --no-hosts --to").arg(new()).run();
+    plan.assert_message(
+        "StatefulSet default/bound will lose its majority: 3 of its 3 pods are on w1",
+    );
+    plan.assert_no_message("default/slow will lose");
+
+    // Its two members on w1 can only wait for each other.
+    cluster.hold_on("w2", "degraded", Hold::Unready);
+    cluster.wait_for(Kind("apps/v1", "StatefulSet"), "degraded", |set| {
+        set["status"]["readyReplicas"] == 2
+    });
+    let drain = |set: &str, options: &str| {
+        let task =
+            format!("- kubectl_drain: {{state: drained, pod_selector: app={set}, {options}}}");
+        cluster.play("w1", &task).args("-v -e precheck_ignore=pod-cannot-return")
+    };
+    let mut run = drain("degraded", "").start();
+    run.wait_until("the first eviction", || {
+        cluster.pods("degraded").iter().filter(|pod| pod.node == "w1").count() == 1
+    });
+    cluster.release("degraded");
+    run.exits_with(0).assert_message("StatefulSet default/degraded fell to 1 of 3 ready pods");
+
+    let output = drain("bound", "").run();
+    output.assert_message("StatefulSet default/bound fell to 1 of 3 ready pods");
+    output.assert_no_message("waits for");
+
+    cluster.hold_on("w2", "slow", Hold::Unseen);
+    drain("slow", "replacement_timeout: 2")
+        .run()
+        .assert_message("StatefulSet default/slow fell to 1 of 3");
+}

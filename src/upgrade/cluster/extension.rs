@@ -49,6 +49,8 @@ pub(crate) struct Clusters {
     pub guard: Guard,
     /// API clients of connected clusters, by the source of their kubeconfig.
     pub clients: Mutex<HashMap<String, Api>>,
+    /// Whether the run continues an earlier process.
+    pub is_resumed: bool,
     pub baseline: RunBaseline,
     pub node_names: KnownNames,
     pub silent_hosts: SilentHosts,
@@ -74,7 +76,14 @@ impl StartExtension for Setup {
             clusters: run.history.clusters.clone(),
         });
         let rebooting = run.progress.hosts_within(rebooting::MODULE);
-        Box::new(Clusters { setup: self.clone(), guard, rebooting, ..Clusters::default() })
+        let is_resumed = !run.history.locked.is_empty();
+        Box::new(Clusters {
+            setup: self.clone(),
+            guard,
+            is_resumed,
+            rebooting,
+            ..Clusters::default()
+        })
     }
 }
 

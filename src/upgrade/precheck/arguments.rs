@@ -249,6 +249,7 @@ impl Precheck {
             workers: names.nodes(&workers),
             batches: Vec::new(),
             pools: Vec::new(),
+            keeps_order: self.order == Order::Inventory,
             canary: self.canary.as_ref().map(|canary| names.node(&canary.0).to_owned()),
             unselected: BTreeSet::new(),
             host_work: self.host_work.clone(),

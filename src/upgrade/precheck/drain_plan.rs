@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::arguments::Order;
 use super::drains::evicted::drained_pods;
 use super::drains::settings::DrainSettings;
 use super::drains::{self, batches, pools, stateful};
@@ -49,6 +50,10 @@ pub(crate) struct DrainPlan {
     pools: Vec<PoolSetting>,
     /// Worker that is drained first. Default: that of the inventory.
     canary: Option<Text>,
+    /// With `room`, a worker with a database's primary follows the workers with its peers. Otherwise the workers keep the order of the
+    /// inventory, as far as the batches allow. Default: `inventory`.
+    #[serde(default)]
+    order: Order,
     /// Results of the module `host_work`, by host. Default: none.
     #[serde(default)]
     #[schemars(with = "BTreeMap<String, serde_json::Value>")]
@@ -239,6 +244,7 @@ impl DrainPlan {
             drained: Some(names.nodes(&self.nodes.0)),
             pools: pools::resolve(context, &names, &self.pools)?,
             canary: self.canary.as_ref().map(|canary| names.node(&canary.0).to_owned()),
+            keeps_order: self.repair.0 || self.order == Order::Inventory,
             names,
             ..Plan::default()
         };

@@ -58,6 +58,8 @@ pub(crate) struct Plan {
     pub pools: Vec<Pool>,
     /// Worker that is drained first.
     pub canary: Option<String>,
+    /// Whether the workers keep their order as far as the batches allow, even if a primary then goes before its peers.
+    pub keeps_order: bool,
     /// Nodes of the inventory that `--limit` leaves out.
     pub unselected: BTreeSet<String>,
     /// The work on the operating systems, by the names of the hosts.

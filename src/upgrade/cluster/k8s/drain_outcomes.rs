@@ -10,7 +10,7 @@ use crate::actions::{Error, Failure, Milestone, Outcome};
 use crate::kubernetes::drain::{DrainError, DrainResult, PodStatus, Survivor};
 use crate::kubernetes::recreation::FINDING;
 use crate::upgrade::cluster::node_test;
-use kup_host::module_utils::Drained;
+use kup_host::module_utils::{Drained, Unprotected};
 
 pub(super) fn drained(node: &str, result: &DrainResult) -> Milestone {
     Milestone::Drained(Drained {
@@ -25,6 +25,18 @@ pub(super) fn drained(node: &str, result: &DrainResult) -> Milestone {
         origins: result.origins.clone(),
         deleted: result.deleted.clone(),
         returned: result.returned.clone(),
+    })
+}
+
+/// Returns the lines for the summary about the StatefulSets that have lost their majority.
+pub(super) fn minorities(result: &DrainResult) -> impl Iterator<Item = Milestone> {
+    result.minorities.iter().map(|sentence| {
+        let protection = "majority".to_owned();
+        Milestone::Unprotected(Unprotected {
+            protection,
+            is_waived: false,
+            reason: sentence.clone(),
+        })
     })
 }
 

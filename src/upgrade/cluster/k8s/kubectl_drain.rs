@@ -341,6 +341,7 @@ impl KubectlDrain {
             return Err(stop(context, reason));
         }
         let cordoned = cordon(api, name, cluster, context).await?;
+        options.handover.is_continued = !cordoned || context.clusters().is_resumed;
         let reporter = Reporter::default();
         let late = Notify::new();
         let progress = |left: &BTreeMap<String, PodStatus>| {
@@ -381,13 +382,15 @@ impl KubectlDrain {
         let unread = result.unread_volumes.iter().map(|reason| {
             format!("cannot tell whether the volumes are detached from node {name}: {reason}")
         });
-        let warnings: Vec<_> = attached.chain(unread).chain(doomed).collect();
+        let warnings: Vec<_> =
+            attached.chain(unread).chain(doomed).chain(result.minorities.clone()).collect();
         let outcome =
             Outcome::changed(cordoned || !result.evicted.is_empty()).with_warnings(warnings);
         let is_renamed = name != context.host && names.node(&context.host) == name;
         Ok(outcome
             .with_milestones(is_renamed.then(|| Milestone::NodeName { node: name.to_owned() }))
             .with_milestones([drained(name, &result)])
+            .with_milestones(drain_outcomes::minorities(&result))
             .with_output(&Named { name })
             .with_output(&Evictions::new(&result, false))
             .with_output(&Completed::from(&result))

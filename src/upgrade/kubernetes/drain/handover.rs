@@ -14,6 +14,7 @@ use super::budget::Budget;
 use super::effects::Effects;
 use super::peers::{self, Peers, Wait};
 use super::precedence::{Place, Stage};
+use super::quorum::{self, Majority};
 use super::release;
 use super::replacement::{self, Case, Deployment, Obstacle};
 use super::stateful_set::{Member, StatefulSet, Verdict};
@@ -46,6 +47,8 @@ pub struct Settings {
     pub accepted: Accepted,
     /// Nodes that are drained at the same time.
     pub batch: Vec<String>,
+    /// Whether an interrupted drain may have evicted pods that are still on their way.
+    pub is_continued: bool,
     pub turns: Arc<Turns>,
 }
 
@@ -58,6 +61,8 @@ pub(super) struct Notes {
     pub replaced: Vec<String>,
     /// Pods that were evicted although a Service needed them, with the reasons.
     pub unreplaced: BTreeMap<String, String>,
+    /// Sentences about the StatefulSets that have lost their majority.
+    pub minorities: Vec<String>,
     /// Workloads and Services whose last pod was evicted for good.
     pub lost: BTreeSet<String>,
     /// Evicted pods whose Service is down until they have started on another node, each with the query for its pods.
@@ -82,6 +87,9 @@ pub(super) struct Handover<'a> {
     pod: &'a Pod,
     place: Arc<Place<'a>>,
     member: Option<Member<'a>>,
+    majority: Option<Majority<'a>>,
+    /// Sentence about the majority that its eviction ends.
+    minority: Option<String>,
     /// Reason why it is evicted as the last ready pod of its StatefulSet.
     without_peer: Option<Failure>,
     is_pinned: bool,
@@ -110,7 +118,7 @@ async fn stateful_sets(
     let mut sets = HashMap::new();
     for (uid, pod) in members {
         if let Some(set) = StatefulSet::read(api, pod, &settings.batch, settings.timeout).await? {
-            settings.turns.observe(&set);
+            settings.turns.observe(&set, settings.is_continued);
             sets.insert(uid.clone(), set);
         }
     }
@@ -187,9 +195,12 @@ impl<'a> Handovers<'a> {
         let is_pinned = !self.settings.timeout.is_zero()
             && placement::is_pinned(pod, &volume::for_pod(self.api, pod).await?);
         let set = pod.stateful_set().and_then(|owner| self.sets.get(&owner.uid));
+        let has_budget = self.budgets.iter().any(|budget| budget.covers(pod));
         Ok(Handover {
             all: self,
             member: set.map(|set| Member::new(set, pod)),
+            majority: set.filter(|_| !has_budget).and_then(|set| Majority::new(set, pod)),
+            minority: None,
             without_peer: None,
             may_follow: !is_pinned && placement::needs_neighbour(pod),
             pod,
@@ -284,12 +295,19 @@ impl Handover<'_> {
         }
     }
 
-    /// Returns whether a Service without a selector leads to it, and it would fail over to a member that is drained too.
+    /// Returns whether it is a known primary, and would fail over to a member that is drained too.
     fn is_primary(&self) -> bool {
-        let has_drained_peers =
-            |member: &Member<'_>| member.set.drained_members > 1 && !member.set.is_confined;
-        self.member.as_ref().is_some_and(has_drained_peers)
-            && !self.all.services.addressing(self.pod).is_empty()
+        let Some(Member { set, .. }) = &self.member else { return false };
+        let services = &self.all.services;
+        let leads_quorum = || {
+            let ready: Vec<_> = set.members.iter().filter(|member| member.is_available()).collect();
+            quorum::primary(services, &ready)
+                .is_some_and(|pod| pod.metadata.uid == self.pod.metadata.uid)
+        };
+
+        let is_known =
+            !services.addressing(self.pod).is_empty() || self.majority.is_some() && leads_quorum();
+        is_known && set.drained_members > 1 && !set.is_confined
     }
 
     /// Lets the evictions of earlier stages go first.
@@ -310,6 +328,13 @@ impl Handover<'_> {
         loop {
             let set = self.member.as_ref().map(|member| member.set);
             let turns = settings.turns.take(services, set).await;
+            if let Some(status) = self.wait_for_majority().await? {
+                drop(turns);
+                self.note(Some(PodStatus::Needed(status)));
+                tokio::time::sleep(deadline::pause(*began, PAUSE)).await;
+                continue;
+            }
+
             let Some(member) = &mut self.member else { return Ok(Ok(turns)) };
             let workload = member.set.name.clone();
             let had_peers = settings.turns.has_seen_peers(member.set);
@@ -344,6 +369,28 @@ impl Handover<'_> {
             }
             return Ok(Ok(turns));
         }
+    }
+
+    /// Returns the status of the pod, if it has to wait for the sake of a majority.
+    async fn wait_for_majority(&mut self) -> Result<Option<String>, ApiError> {
+        let all = self.all;
+        let (Some(majority), Some(member)) = (&mut self.majority, &self.member) else {
+            return Ok(None);
+        };
+        let time = quorum::Time {
+            allowance: all.allowance(self.pod),
+            elapsed: all.began.elapsed(),
+            is_up: all.time_left().is_zero(),
+        };
+
+        let awaited = all.settings.turns.awaited(member.set);
+        self.minority = None;
+        match majority.judge(all.api, awaited, time).await? {
+            quorum::Verdict::Evict => {}
+            quorum::Verdict::Wait(status) => return Ok(Some(status)),
+            quorum::Verdict::Minority(sentence) => self.minority = Some(sentence),
+        }
+        Ok(None)
     }
 
     /// Returns whether the members of its StatefulSet cannot leave their nodes.
@@ -432,6 +479,7 @@ impl Handover<'_> {
             let exposed = services.find(|service| Some(service.name()) == self.exposed);
             notes.moving.extend(exposed.map(|service| (self.pod.name(), service.query())));
         }
+        notes.minorities.extend(self.minority.clone());
         notes.lost.extend(self.survivor().map(|survivor| survivor.workload));
         if self.pod.metadata.controller().is_none() && self.exposed.is_some() {
             let services = self.all.services.selecting(self.pod).into_iter();

@@ -12,6 +12,7 @@ pub mod order;
 mod peers;
 pub mod policy;
 pub mod precedence;
+pub mod quorum;
 mod refusals;
 pub mod release;
 pub mod replacement;
@@ -102,6 +103,9 @@ pub struct DrainResult {
     pub replaced: Vec<String>,
     /// Pods that were evicted although a Service needed them, each with the reason.
     pub unreplaced: BTreeMap<String, String>,
+    /// Sentences about the StatefulSets that have lost their majority.
+    #[serde(skip)]
+    pub minorities: Vec<String>,
     /// Evicted pods that nothing replaces: they had no controller, or had finished.
     pub deleted: Vec<String>,
     /// New pods on the node, which tolerate its cordon or name it.

@@ -61,6 +61,7 @@ struct Peer {
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct Metadata {
+    name: String,
     uid: String,
     creation_timestamp: String,
     deletion_timestamp: Option<String>,
@@ -198,12 +199,33 @@ pub(super) async fn look_at_members(
     query: &Query,
     wait: Wait,
 ) -> Result<(bool, Peers), ApiError> {
+    Ok(compare(pod, &list_members(api, pod, query).await?, wait))
+}
+
+/// Returns whether a pod is ready, and the name and the state of each other pod of its controller.
+pub(super) async fn members(
+    api: &Api,
+    pod: &Pod,
+    query: &Query,
+    wait: Wait,
+) -> Result<(bool, Vec<(String, Peers)>), ApiError> {
+    let all = list_members(api, pod, query).await?;
+    let (own, others): (Vec<_>, Vec<_>) =
+        all.iter().partition(|peer| peer.metadata.uid == pod.metadata.uid);
+
+    let controller = pod.metadata.controller().map(|owner| owner.uid.as_str());
+    let states =
+        others.iter().map(|peer| (peer.metadata.name.clone(), peer.state(wait, controller)));
+    Ok((own.iter().any(|own| own.is_ready()), states.collect()))
+}
+
+async fn list_members(api: &Api, pod: &Pod, query: &Query) -> Result<Vec<Peer>, ApiError> {
     let controller = pod.metadata.controller().map(|owner| &owner.uid);
     let mut all = list(api, pod, query).await?;
     all.retain(|peer| {
         peer.metadata.owner_references.iter().any(|owner| Some(&owner.uid) == controller)
     });
-    Ok(compare(pod, &all, wait))
+    Ok(all)
 }
 
 fn compare(pod: &Pod, all: &[Peer], wait: Wait) -> (bool, Peers) {

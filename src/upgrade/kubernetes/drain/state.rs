@@ -179,6 +179,7 @@ impl<'a> State<'a> {
             forced: self.forced.clone(),
             replaced: notes.replaced.clone(),
             unreplaced: notes.unreplaced.clone(),
+            minorities: notes.minorities.clone(),
             lost: notes.lost.clone(),
             ..DrainResult::default()
         }

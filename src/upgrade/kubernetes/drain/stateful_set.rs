@@ -1,5 +1,6 @@
 //! The pods of a StatefulSet are peers, whatever its Services select: the last ready one can have the only copy of the latest writes.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
@@ -8,6 +9,7 @@ use serde_json::json;
 
 use super::allowance::Allowance;
 use super::peers::{self, Peers, Wait};
+use super::quorum;
 use super::successor::{self, Cause, Failure};
 use crate::api::unless_hidden;
 use crate::resources::Amounts;
@@ -25,7 +27,7 @@ struct Object {
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct Spec {
-    replicas: u32,
+    replicas: usize,
     min_ready_seconds: u64,
     selector: Selector,
 }
@@ -46,8 +48,12 @@ pub(super) struct StatefulSet {
     pub has_ready_peers: bool,
     /// Number of its ready members on the nodes that are drained together.
     pub drained_members: usize,
-    query: Query,
-    min_ready: u64,
+    pub replicas: usize,
+    pub members: Vec<Pod>,
+    /// Names of the members on those nodes that cannot be ready again before the uncordon; only in a set that can have a majority.
+    pub stuck: BTreeSet<String>,
+    pub query: Query,
+    pub min_ready: u64,
 }
 
 impl StatefulSet {
@@ -72,15 +78,27 @@ impl StatefulSet {
         };
         let is_confined =
             !members.iter().any(is_elsewhere) && unless_hidden(are_stuck(api, &members).await)?;
+        let drained: Vec<_> =
+            members.iter().filter(|member| member.is_ready() && !is_elsewhere(member)).collect();
+
+        let mut stuck = BTreeSet::new();
+        if quorum::majority(spec.replicas).is_some() && drained.len() > 1 {
+            for member in &drained {
+                if is_confined || unless_hidden(are_stuck(api, std::slice::from_ref(member)).await)?
+                {
+                    stuck.insert(member.metadata.name.clone());
+                }
+            }
+        }
 
         Ok(Some(Self {
             name: pod.workload().unwrap_or_default(),
             is_confined,
             has_ready_peers: members.iter().filter(|member| member.is_ready()).count() > 1,
-            drained_members: members
-                .iter()
-                .filter(|member| member.is_ready() && !is_elsewhere(member))
-                .count(),
+            drained_members: drained.len(),
+            replicas: spec.replicas,
+            members,
+            stuck,
             query,
             min_ready: spec.min_ready_seconds,
         }))

@@ -19,6 +19,8 @@ pub struct Turns {
     groups: Mutex<HashMap<Group, Arc<tokio::sync::Mutex<()>>>>,
     /// StatefulSets that a drain has seen with several ready pods.
     replicated: Mutex<BTreeSet<String>>,
+    /// Names of the members that a drain has seen working, by StatefulSet.
+    working: Mutex<HashMap<String, BTreeSet<String>>>,
     /// Read while a pod is being released.
     releases: Arc<RwLock<()>>,
     has_released: AtomicBool,
@@ -51,9 +53,18 @@ impl Turns {
         turns
     }
 
-    /// Remembers whether a StatefulSet has several ready pods.
-    pub(super) fn observe(&self, set: &StatefulSet) {
+    /// Remembers whether a StatefulSet has several ready pods, and which. If the drain `is_continued`, the others may be on their way too.
+    pub(super) fn observe(&self, set: &StatefulSet, is_continued: bool) {
         lock(&self.replicated).extend(set.has_ready_peers.then(|| set.name.clone()));
+
+        let working = set.members.iter().filter(|member| is_continued || member.is_ready());
+        let names = working.map(|member| member.metadata.name.clone());
+        lock(&self.working).entry(set.name.clone()).or_default().extend(names);
+    }
+
+    /// Returns the members that are worth waiting for: they have worked, and can return before the uncordon.
+    pub(super) fn awaited(&self, set: &StatefulSet) -> BTreeSet<String> {
+        lock(&self.working).get(&set.name).map(|working| working - &set.stuck).unwrap_or_default()
     }
 
     pub(super) fn has_seen_peers(&self, set: &StatefulSet) -> bool {

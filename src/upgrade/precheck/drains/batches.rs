@@ -1,12 +1,12 @@
 //! Divides the workers into batches. Two nodes are not drained together if their pods would block each other, take a Service
-//! down, or have copies of the same data. A batch takes no more than its share of the nodes to which some pods are confined.
+//! down, end a majority, or have copies of the same data. A batch takes no more than its share of the nodes to which some pods are confined.
 
 use std::collections::{BTreeSet, HashMap};
 
 use super::budgets::Budgets;
 use super::outages::ready_pods;
-use super::pools;
 use super::scheduling::Scheduler;
+use super::{pools, quorums};
 use crate::kubernetes::{Node, Pod};
 use crate::playbook::serial;
 use crate::upgrade::precheck::input::{Cluster, Plan, World, text};
@@ -17,6 +17,8 @@ enum Limit<'a> {
     /// A budget, by its position.
     Budget(usize),
     Service(String),
+    /// The majority of a StatefulSet.
+    Quorum(String),
     /// Copies of the same data: operator, namespace and group.
     Copies(&'a str, &'a str, &'a str),
     /// The workers between which some pods can move, by their positions in the plan.
@@ -26,7 +28,7 @@ enum Limit<'a> {
 /// The share of a node, or of a batch.
 #[derive(Clone, Copy, Debug)]
 enum Share<'a> {
-    /// Pods that have no other node, and how many of them may be away.
+    /// Pods that are away during the drain, and how many of them may be away.
     Pods {
         count: i64,
         allowed: i64,
@@ -65,6 +67,11 @@ impl<'a> Shares<'a> {
 
 /// Sets the batches of the plan, and gives its workers their order. Those that `--limit` leaves out come last.
 pub(crate) fn arrange(world: &mut World, sizes: &[String]) {
+    if let Ok(cluster) = &world.cluster
+        && !world.plan.keeps_order
+    {
+        quorums::defer_primaries(cluster, &mut world.plan.workers);
+    }
     if let Some(canary) = &world.plan.canary {
         // The sort is stable.
         world.plan.workers.sort_by_key(|host| host != canary);
@@ -135,23 +142,46 @@ fn divide(
             0 => workers.len(),
             size => size,
         };
-        let (mut batch, mut taken) = (Vec::new(), Shares::default());
-        rest.retain(|(node, shares)| {
-            let fits = batch.len() < size && taken.has_room_for(shares, size, workers.len());
-            if fits {
-                batch.push((*node).clone());
+
+        // The members of a quorum cannot share the last batches, so they go ahead while other nodes can fill theirs.
+        let crowded =
+            if size > 1 { crowded_quorums(&rest, rest.len().div_ceil(size)) } else { Vec::new() };
+        let mut candidates: Vec<_> = rest.iter().collect();
+        candidates
+            .sort_by_key(|(_, shares)| !crowded.iter().any(|limit| shares.0.contains_key(limit)));
+
+        let (mut chosen, mut taken) = (BTreeSet::new(), Shares::default());
+        for (node, shares) in candidates {
+            if chosen.len() < size && taken.has_room_for(shares, size, workers.len()) {
+                chosen.insert(*node);
                 shares.0.iter().for_each(|(limit, share)| taken.add(limit.clone(), *share));
             }
-            !fits
-        });
-        batches.push(batch);
+        }
+        let batch = rest.extract_if(.., |(node, _)| chosen.contains(node));
+        batches.push(batch.map(|(node, _)| node.clone()).collect());
     }
     batches
+}
+
+/// Returns the quorums whose members on these nodes need at least this number of batches.
+fn crowded_quorums<'a>(nodes: &[(&String, Shares<'a>)], batches: usize) -> Vec<Limit<'a>> {
+    let mut all = Shares::default();
+    for (limit, share) in nodes.iter().flat_map(|(_, shares)| &shares.0) {
+        if let (Limit::Quorum(_), Share::Pods { count, allowed }) = (limit, *share) {
+            // A node with more members than allowed still takes only one batch.
+            let allowed = allowed.max(1);
+            all.add(limit.clone(), Share::Pods { count: count.min(allowed), allowed });
+        }
+    }
+
+    let is_crowded = |share: &Share| matches!(share, Share::Pods { count, allowed } if *count > allowed * (batches as i64 - 1));
+    all.0.into_iter().filter(|(_, share)| is_crowded(share)).map(|(limit, _)| limit).collect()
 }
 
 fn shares<'a>(cluster: &'a Cluster, plan: &'a Plan, workers: &'a [String]) -> Vec<Shares<'a>> {
     let (scheduler, budgets, ready) =
         (Scheduler::new(cluster), Budgets::new(cluster), ready_pods(cluster));
+    let quorums = quorums::all(cluster, &budgets);
     let positions: HashMap<_, _> = workers.iter().map(String::as_str).zip(0..).collect();
     let positions: Vec<_> =
         cluster.nodes.iter().map(|node| positions.get(node.name()).copied()).collect();
@@ -164,6 +194,14 @@ fn shares<'a>(cluster: &'a Cluster, plan: &'a Plan, workers: &'a [String]) -> Ve
         let drained = BTreeSet::from([node.clone()]);
         let places = scheduler.places(&drained);
         let evicted = scheduler.evicted(&drained);
+
+        // A member that can move is away for a while too.
+        for quorum in &quorums {
+            let share = Share::Pods { count: 1, allowed: quorum.spare as i64 };
+            for _ in quorum.members_on(&drained) {
+                shares.add(Limit::Quorum(quorum.name.clone()), share);
+            }
+        }
 
         // Pods with the same constraints share their list of nodes.
         let lists = evicted.iter().map(|pod| places.positions_for(pod));
@@ -213,7 +251,8 @@ mod tests {
     use super::*;
     use crate::kubernetes::drain::budget;
     use crate::kubernetes::operators::Operators;
-    use crate::upgrade::precheck::testing::{bound_volume, cluster, node, pod, typed, world};
+    use crate::kubernetes::service::Services;
+    use crate::upgrade::precheck::testing::{bound_volume, cluster, node, part, pod, typed, world};
 
     fn workers() -> Vec<String> {
         (1..=8).map(|number| format!("w{number}")).collect()
@@ -252,6 +291,73 @@ mod tests {
             cluster.add_volumes(workers().iter().map(|name| bound_volume(name, name)).collect());
         };
         assert_eq!(divided(with_claim, with_volumes), "w1 w2+w5 w3+w6 w4+w7 w8");
+    }
+
+    /// Returns eight workers with batches of two. The workers with these numbers have the members of a StatefulSet, the primary first.
+    fn with_quorum(numbers: &[usize], has_primary: bool) -> World {
+        let mut cluster = cluster();
+        cluster.nodes = workers().iter().map(|name| node(name, "v1.20.2")).collect();
+        for (ordinal, number) in numbers.iter().enumerate() {
+            let mut pod = pod(&format!("zk-{ordinal}"), &format!("w{number}"));
+            pod["metadata"]["labels"]["role"] =
+                json!(if ordinal == 0 { "leader" } else { "follower" });
+            pod["metadata"]["ownerReferences"] =
+                json!([{"kind": "StatefulSet", "name": "zk", "controller": true}]);
+            cluster.pods.push(typed(&pod));
+        }
+        let metadata = json!({"namespace": "default", "name": "zk"});
+        let set = json!({"metadata": metadata, "spec": {"replicas": numbers.len()}});
+        cluster.controllers.add("StatefulSet", vec![part(set)]);
+        let service = json!({"metadata": metadata, "spec": {"selector": {"role": "leader"}}});
+        cluster.services = Services::new(Vec::from_iter(has_primary.then(|| part(service))));
+
+        let mut world = world("1.21.2", &[], &[]);
+        (world.cluster, world.plan.workers) = (Ok(cluster), workers());
+        world
+    }
+
+    fn arranged(mut world: World) -> Vec<Vec<String>> {
+        arrange(&mut world, &["1".to_owned(), "2".to_owned()]);
+        world.plan.batches
+    }
+
+    #[test]
+    fn members_of_a_quorum_are_apart_without_further_batches() {
+        let triples =
+            (1..=8).flat_map(|a| (1..=8).flat_map(move |b| (1..=8).map(move |c| [a, b, c])));
+        for numbers in triples.filter(|[a, b, c]| a != b && a != c && b < c) {
+            for has_primary in [false, true] {
+                let batches = arranged(with_quorum(&numbers, has_primary));
+
+                let [primary, second, third] = numbers.map(|number| {
+                    batches.iter().position(|batch| batch.contains(&format!("w{number}")))
+                });
+                let context = format!("{numbers:?}: {batches:?}");
+                assert!(primary != second && primary != third && second != third, "{context}");
+                assert!(!has_primary || primary > second.max(third), "{context}");
+                assert_eq!(batches.len(), 5, "{context}");
+            }
+        }
+    }
+
+    #[test]
+    fn order_stays_when_no_majority_is_at_stake() {
+        let text = |world: World| {
+            arranged(world).iter().map(|batch| batch.join("+")).collect::<Vec<_>>().join(" ")
+        };
+        let usual = "w1 w2+w3 w4+w5 w6+w7 w8";
+        assert_eq!(text(with_quorum(&[2, 3], true)), usual, "a pair has no majority");
+        assert_eq!(text(with_quorum(&[2, 3, 4, 5, 6], false)), usual, "five can spare two");
+
+        let mut world = with_quorum(&[2, 3, 4], true);
+        let budget = json!({"metadata": {"namespace": "default", "name": "zk"},
+            "spec": {"selector": {}}, "status": {"disruptionsAllowed": 1}});
+        world.cluster.as_mut().expect("a cluster").budgets.extend(budget::read(&budget));
+        assert_eq!(text(world), usual, "the budget decides");
+
+        let mut world = with_quorum(&[1, 2, 4], true);
+        world.plan.keeps_order = true;
+        assert_eq!(text(world), usual, "the user has chosen the order");
     }
 
     #[test]

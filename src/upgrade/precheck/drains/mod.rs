@@ -18,6 +18,7 @@ mod patroni;
 mod pinning;
 mod pods;
 pub(super) mod pools;
+mod quorums;
 mod recreation;
 pub(super) mod room;
 mod scheduling;

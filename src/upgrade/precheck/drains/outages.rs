@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::budgets::{Budgets, obstacle};
 use super::evicted::drained;
+use super::quorums::{self, Quorum};
 use super::room::Room;
 use super::scheduling::{Places, Scheduler, is_local};
 use super::{jobs, patroni};
@@ -27,7 +28,7 @@ const ONE_NODE: &str = "with a volume that only one node can use";
 /// Expected effects of the drains.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct Forecast {
-    /// Sentences about the Services that will or may be down.
+    /// Sentences about the Services that will or may be down, and the StatefulSets that will lose their majority.
     pub outages: Vec<String>,
     /// Pods whose replacement is started before their eviction.
     pub replaced: Vec<String>,
@@ -105,6 +106,7 @@ pub(crate) fn forecast(world: &World) -> Forecast {
     let ready = ready_pods(cluster);
     let (mut outages, mut risks, mut replaced) =
         (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+    let (quorums, mut minorities) = (quorums::all(cluster, &budgets), BTreeMap::new());
     for batch in &world.plan.batches {
         let nodes = drained(world, cluster, batch);
         let drain = Drain {
@@ -114,6 +116,12 @@ pub(crate) fn forecast(world: &World) -> Forecast {
             room: &room,
             places: scheduler.places(&nodes),
         };
+        for quorum in &quorums {
+            if let Some(sentence) = drain.minority(quorum, &nodes) {
+                minorities.entry(&quorum.name).or_insert(sentence);
+            }
+        }
+
         let pending = room.place(&drain.places, &scheduler.evicted(&nodes)).pending;
         let is_crowded = pending.iter().any(|pod| !room.is_lacking(&drain.places, pod));
         let mut services: BTreeMap<String, Vec<&Pod>> = BTreeMap::new();
@@ -164,7 +172,11 @@ pub(crate) fn forecast(world: &World) -> Forecast {
         .iter()
         .filter(|pod| !pod.has_stop_hook() && replaced.contains(&pod.name()) && is_external(pod));
     Forecast {
-        outages: patroni::lines(cluster).chain(outages).chain(risks).collect(),
+        outages: patroni::lines(cluster)
+            .chain(outages)
+            .chain(minorities.into_values())
+            .chain(risks)
+            .collect(),
         without_hook: without_hook.map(Pod::name).collect(),
         replaced: replaced.into_iter().collect(),
         ended_jobs: jobs::ended(world, cluster).into_keys().collect(),
@@ -172,6 +184,31 @@ pub(crate) fn forecast(world: &World) -> Forecast {
 }
 
 impl Drain<'_> {
+    /// Returns a sentence about a quorum, if the drain of these nodes ends its majority.
+    fn minority(&self, quorum: &Quorum<'_>, nodes: &BTreeSet<String>) -> Option<String> {
+        let Quorum { name, replicas, ready, spare } = quorum;
+        let drained: Vec<_> = quorum.members_on(nodes).collect();
+        let stuck: Vec<_> = drained.iter().filter_map(|member| self.why_stuck(member)).collect();
+        let places =
+            few(drained.iter().map(|member| &member.spec.node_name).collect::<BTreeSet<_>>());
+
+        let cause = if drained.len() <= *spare {
+            return None;
+        } else if *spare == 0 {
+            format!("only {} of its {replicas} pods are ready", ready.len())
+        } else if stuck.len() > *spare {
+            format!("{} of its {replicas} pods are on {places}, each {}", stuck.len(), stuck[0])
+        } else if !self.world.plan.drain.hands_over {
+            format!(
+                "{} of its {replicas} pods are on {places}, and are evicted at once",
+                drained.len()
+            )
+        } else {
+            return None;
+        };
+        Some(format!("StatefulSet {name} will lose its majority: {cause}"))
+    }
+
     /// Returns whether a program moves a Service from its only pod to another member of the StatefulSet.
     fn fails_over(&self, service: &str, pod: &Pod) -> bool {
         let services = &self.cluster.services;
@@ -262,7 +299,9 @@ mod tests {
     use crate::kubernetes::service::Services;
     use crate::upgrade::precheck::Id;
     use crate::upgrade::precheck::drains::budgets;
-    use crate::upgrade::precheck::testing::{bound_volume, cluster, ids, node, pod, typed, world};
+    use crate::upgrade::precheck::testing::{
+        bound_volume, cluster, ids, node, part, pod, typed, world,
+    };
 
     /// Returns two workers, with these pods of a Deployment and its Service.
     fn with_pods(pods: &[Json]) -> World {
@@ -314,6 +353,34 @@ mod tests {
             [format!(
                 "default/blog will be down: 2 replicas on the drained nodes, each {ONE_NODE}"
             )]
+        );
+    }
+
+    #[test]
+    fn plan_names_a_majority_that_cannot_be_kept() {
+        let lines = |mut members: Vec<Json>| {
+            let owner = json!({"kind": "StatefulSet", "name": "zk", "controller": true});
+            members.iter_mut().for_each(|pod| pod["metadata"]["ownerReferences"] = json!([owner]));
+            let mut world = with_pods(&members);
+            let set = json!({"metadata": {"namespace": "default", "name": "zk"}, "spec": {"replicas": 3}});
+            world
+                .cluster
+                .as_mut()
+                .expect("a cluster")
+                .controllers
+                .add("StatefulSet", vec![part(set)]);
+            forecast(&world).outages.join("; ")
+        };
+        let loses = "StatefulSet default/zk will lose its majority";
+
+        assert_eq!(lines(vec![with_volume("a"), pod("b", "w1"), pod("c", "w2")]), "");
+        assert_eq!(
+            lines(vec![with_volume("a"), with_volume("b"), pod("c", "w2")]),
+            format!("{loses}: 2 of its 3 pods are on w1, each {ONE_NODE}")
+        );
+        assert_eq!(
+            lines(vec![pod("a", "w1"), pod("c", "w2")]),
+            format!("{loses}: only 2 of its 3 pods are ready")
         );
     }
 
