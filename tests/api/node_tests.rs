@@ -382,3 +382,43 @@ fn measurement_waits_for_a_kubelet_that_reconnects() {
     cluster.release("");
     run.exits_with(0);
 }
+
+#[test]
+fn failure_names_the_network_plugin_and_only_its_new_error() {
+    let cluster = Cluster::start();
+    let volumes = json!({"volumes": [{"name": "cni", "hostPath": {"path": "/etc/cni/net.d"}}]});
+    for (name, spec) in [("agent", volumes), ("logs", json!({}))] {
+        let template = App::new(name).anywhere().with_spec(spec).template();
+        let spec = json!({"selector": {"matchLabels": {"app": name}}, "template": template});
+        cluster.apply(&json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": name}, "spec": spec}));
+        cluster.wait_for_daemons(name, 2);
+    }
+    let crash = |set: &str, time: Json, message: &str| {
+        cluster.hold(set, Hold::Unseen);
+        let pod = cluster.pods(set).into_iter().find(|pod| pod.node == "w1").expect("a pod");
+        let container = json!({"name": "main", "image": "app:1", "ready": false,
+            "state": {"waiting": {"reason": "CrashLoopBackOff"}},
+            "lastState": {"terminated": {"exitCode": 1, "finishedAt": time, "message": message}}});
+        let status = json!({"conditions": [{"type": "Ready", "status": "False"}], "containerStatuses": [container]});
+        cluster.patch_status(Kind::POD, &pod.name, status);
+        pod.name
+    };
+    let user = impatient(cluster.user());
+
+    let (run, drained) = start_until_drained(&user, "");
+    crash("logs", json!("2999-01-01T00:00:00Z"), "level=fatal msg=unrelated");
+    let agent = crash("agent", json!("2020-01-01T00:00:00Z"), "level=fatal msg=old");
+    drained.release();
+    let output = run.exits_with(2);
+    output.assert_message(&format!(
+        "the network plugin's pod default/{agent} is not ready (CrashLoopBackOff)"
+    ));
+    output.assert_no_message("level=fatal");
+
+    crash("agent", json!("2999-01-01T00:00:00Z"), "level=fatal msg=wrong-mode\nbye");
+    let output = user.args("resume --yes").code(2).run();
+    output.assert_message(&format!(
+        "{agent} crash-loops; its last error: level=fatal msg=wrong-mode"
+    ));
+    output.assert_no_message("unrelated");
+}

@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
+use jiff::Timestamp;
+
 use crate::layout::KUBELET;
 use kup_host::module_utils::process::Process;
 use kup_host::module_utils::processes;
@@ -28,8 +30,10 @@ const OBSTACLES: [&str; 7] = [
 ];
 
 /// Returns the error with which the kubelet has exited, or else the last obstacle of each unit since the kubelet has started.
-pub(crate) fn node_errors() -> Vec<String> {
-    let recently = SystemTime::now() - RECENT;
+/// Leaves out errors from before `since`.
+pub(crate) fn node_errors(since: Option<Timestamp>) -> Vec<String> {
+    let age = since.and_then(|since| since.duration_until(Timestamp::now()).try_into().ok());
+    let recently = SystemTime::now() - RECENT.min(age.unwrap_or(RECENT));
     let started = processes::outside_of_containers(KUBELET).find_map(processes::started);
     let Some(started) = started.filter(|time| time.elapsed().is_ok_and(|age| age >= STARTED))
     else {

@@ -153,7 +153,7 @@ impl ClusterTest {
                 Ok::<_, ApiError>(Some(format!(
                     "on {}:\n{}",
                     tester.name,
-                    tester.explain(&verdicts).await
+                    tester.explain(&verdicts, worked.at).await
                 )))
             })
         });

@@ -76,7 +76,7 @@ impl Action for NodeReady {
         // The Node has the last report of the previous kubelet.
         let reason =
             if tester.has_no_kubelet().await { "its kubelet does not run" } else { &reason };
-        let reason = format!("{reason}\n{}", tester.explain(&Verdicts::default()).await);
+        let reason = format!("{reason}\n{}", tester.explain(&Verdicts::default(), None).await);
         let failure = Failure::new(format!(
             "node {name} is not back after {} seconds: {}\n\
              hint: the whole log is in 'journalctl -u kubelet' on the host",

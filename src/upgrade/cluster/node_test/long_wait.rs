@@ -27,7 +27,7 @@ impl LongWait {
     pub(crate) async fn explain(&self, reason: &str) -> String {
         let mut state = self.state.lock().await;
         if Instant::now() >= state.0 {
-            let errors = self.tester.explain(&Verdicts::default()).await;
+            let errors = self.tester.explain(&Verdicts::default(), None).await;
             *state = (Instant::now() + INTERVAL, errors);
         }
 

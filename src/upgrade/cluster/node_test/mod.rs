@@ -206,7 +206,7 @@ impl NodeTest {
         let msg = format!(
             "node {name} has failed its test, and {state}. This worked before, and does not now:\n{}\n\
              hint: repair the node, and run kup-play resume; to accept it as it is, first run {}",
-            tester.explain(&verdicts).await,
+            tester.explain(&verdicts, worked.at).await,
             node.acceptance(),
         );
         Err(Failure { msg, result: checks.result, ..Failure::default() }

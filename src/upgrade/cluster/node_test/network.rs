@@ -63,12 +63,12 @@ impl<'a> Network<'a> {
                     silence.pause().await;
                     poll = Poll::new(time, PAUSE);
                 }
-                PodState::Starting | PodState::Unseen if poll.has_expired() => {
-                    return Ok(Verdict::Fails(pod.obstacle(api).await));
-                }
-                PodState::Starting | PodState::Unseen => poll.pause().await,
                 PodState::Rejected(reason) => break Verdict::NotChecked(reason),
                 PodState::Ended(reason) => break Verdict::Fails(reason),
+                state if poll.has_expired() => {
+                    return Ok(Verdict::Fails(pod.obstacle(api, &state).await));
+                }
+                _ => poll.pause().await,
             }
         };
         self.end().await.map(|()| ended)

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
+use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 
 use super::network::Network;
@@ -15,7 +16,7 @@ use crate::actions::{Context, Error, Remote};
 use crate::journal::Access;
 use crate::kubernetes::drain::effects::Effects;
 use crate::kubernetes::node_test::equipment::Equipment;
-use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts, pod};
+use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts, plugin, pod};
 use crate::kubernetes::patience::Patience;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, ApiError, Node, node};
@@ -152,6 +153,7 @@ impl Tester {
             checks: verdicts.working().cloned().collect(),
             image: image.ok(),
             peers,
+            at: kernel.as_ref().ok().map(|kernel| kernel.now),
             boot_id: kernel.map(|kernel| kernel.boot_id).unwrap_or_default(),
             ..worked
         };
@@ -334,13 +336,27 @@ impl Tester {
         self.ignored.iter().any(|pattern| glob::matches(pattern, &object))
     }
 
-    /// Formats the failures, and the last errors of the kubelet and the runtime.
-    pub(crate) async fn explain(&self, verdicts: &Verdicts) -> String {
-        let errors = self.ask(NodeProbe::errors()).await.map(|errors| errors.lines);
+    /// Formats the failures, the state of the network plugin, and the last errors of the kubelet and the runtime. `since` is the time
+    /// of the measurement.
+    pub(crate) async fn explain(&self, verdicts: &Verdicts, since: Option<Timestamp>) -> String {
+        let failed: Vec<_> = verdicts.failed().map(|(check, _)| check).collect();
+        let lacks_network =
+            failed.iter().any(|check| check.is_of_network() || **check == Check::Ready);
+        let is_suspect = |set: String| lacks_network || failed.contains(&&Check::DaemonSet(set));
+        let mut plugins = Vec::new();
+        if !failed.is_empty() {
+            let since = since.unwrap_or_else(|| Timestamp::now() - NETWORK_TIME);
+            plugins = plugin::describe(&self.api, &self.name, since, is_suspect)
+                .await
+                .unwrap_or_default();
+        }
+        let plugins = plugins.iter().map(|pod| format!("the network plugin's pod {pod}"));
+
+        let errors = self.ask(NodeProbe::errors(since)).await.map(|errors| errors.lines);
         let errors =
             errors.unwrap_or_default().into_iter().map(|line| format!("last error of {line}"));
         let failures = verdicts.failures().into_iter().map(|line| format!("- {line}"));
-        failures.chain(errors).collect::<Vec<_>>().join("\n")
+        failures.chain(plugins).chain(errors).collect::<Vec<_>>().join("\n")
     }
 
     /// Returns whether the host answers, and has no kubelet that keeps running.

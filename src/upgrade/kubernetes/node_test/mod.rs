@@ -1,12 +1,14 @@
 //! The test of a node, as far as it uses the API: its checks, the measurement from before a drain, and the test pod.
 
 pub mod equipment;
+pub mod plugin;
 pub mod pod;
 pub mod targets;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::daemon_sets::Assignment;
@@ -131,6 +133,9 @@ pub struct Measurement {
     /// Services whose pods were reached, as `NAMESPACE/NAME`. A policy can forbid connections to others.
     pub peers: BTreeSet<String>,
     pub boot_id: String,
+    /// Time of the measurement by the host's clock. Older errors say nothing about the change.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub at: Option<Timestamp>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub daemon_sets: Assignment,
 }

@@ -27,6 +27,8 @@ pub struct TestPod {
 pub enum PodState {
     /// It runs, and has an address.
     Running,
+    /// The kubelet has accepted it, and the network plugin has not given it an address.
+    WithoutNetwork,
     Starting,
     /// The kubelet has not reported on it.
     Unseen,
@@ -89,12 +91,13 @@ impl TestPod {
                 PodState::Ended(ready::obstacle(&pod).unwrap_or_else(|| waiting.to_owned()))
             }
             _ if text("/status/startTime").is_empty() => PodState::Unseen,
+            _ if text("/status/podIP").is_empty() => PodState::WithoutNetwork,
             _ => PodState::Starting,
         })
     }
 
-    /// Returns the reason why it is still starting, from its last warning.
-    pub async fn obstacle(&self, api: &Api) -> String {
+    /// Returns the reason why it is still starting, from its last warning or else from its state.
+    pub async fn obstacle(&self, api: &Api, state: &PodState) -> String {
         let warning = async {
             let field = field_is("involvedObject.name", &self.name).ok()?;
             let query = Query::default().with("fieldSelector", &field);
@@ -102,7 +105,11 @@ impl TestPod {
             let last = events.iter().rfind(|event| event["type"] == "Warning")?;
             last["message"].as_str().map(str::to_owned)
         };
-        warning.await.unwrap_or_else(|| "the kubelet has not started it".to_owned())
+        let reason = match state {
+            PodState::WithoutNetwork => "it is still waiting for its network",
+            _ => "the kubelet has not started it",
+        };
+        warning.await.unwrap_or_else(|| reason.to_owned())
     }
 
     pub async fn delete(&self, api: &Api) -> Result<(), ApiError> {

@@ -4,6 +4,7 @@ mod network;
 
 use std::fs;
 
+use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -31,7 +32,8 @@ enum Question {
     PauseImage,
     Kernel,
     Network(Targets),
-    Errors,
+    /// With the time of the oldest error.
+    Errors(#[schemars(with = "Option<String>")] Option<Timestamp>),
     Pressure,
 }
 
@@ -47,6 +49,8 @@ pub struct Kernel {
     pub boot_id: String,
     /// Whether the kernel forwards packets of IPv4 or IPv6.
     pub forwards: bool,
+    /// Time by the host's clock.
+    pub now: Timestamp,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -78,8 +82,8 @@ impl NodeProbe {
         Call::new(&Self { question: Question::Network(targets) })
     }
 
-    pub fn errors() -> Call<Errors> {
-        Call::new(&Self { question: Question::Errors })
+    pub fn errors(since: Option<Timestamp>) -> Call<Errors> {
+        Call::new(&Self { question: Question::Errors(since) })
     }
 }
 
@@ -96,14 +100,18 @@ impl Module for NodeProbe {
             Question::Kernel => {
                 let is_on = |path| fs::read_to_string(path).is_ok_and(|value| value.trim() != "0");
                 let forwards = FORWARDING.into_iter().any(is_on);
-                Outcome::from_output(&Kernel { boot_id: kernels::boot_id()?, forwards })
+                Outcome::from_output(&Kernel {
+                    boot_id: kernels::boot_id()?,
+                    forwards,
+                    now: Timestamp::now(),
+                })
             }
             Question::Network(targets) => Outcome::from_output(&network::probe(&targets)?),
             Question::Pressure => {
                 Outcome::from_output(&Pressure { full: Watched::read(context).into_full() })
             }
-            Question::Errors => {
-                Outcome::from_output(&Errors { lines: crate::unit_log::node_errors() })
+            Question::Errors(since) => {
+                Outcome::from_output(&Errors { lines: crate::unit_log::node_errors(since) })
             }
         })
     }

@@ -260,9 +260,14 @@ impl Script {
     fn probe(&self, name: &str, system: &System, question: &Json) -> Json {
         let is_cut = (self.has_no_network)(name, &self.hosts);
         let result = || if is_cut { Err("no answer".to_owned()) } else { Ok(()) };
-        match question.as_str() {
+        let with_parameters = question.as_object().and_then(|question| question.keys().next());
+        match question.as_str().or(with_parameters.map(String::as_str)) {
             Some("pause_image") => json!(PauseImage { image: Some("pause:3.10".to_owned()) }),
-            Some("kernel") => json!(Kernel { boot_id: "scripted".to_owned(), forwards: true }),
+            Some("kernel") => json!(Kernel {
+                boot_id: "scripted".to_owned(),
+                forwards: true,
+                now: jiff::Timestamp::now()
+            }),
             Some("pressure") => json!(Pressure { full: system.full_disk.clone() }),
             Some("errors") => json!(Errors { lines: vec!["kubelet: a scripted error".to_owned()] }),
             _ => {
