@@ -69,6 +69,17 @@
             restart_kubelet: "{{ not (kup.upgrades_kubelets or upgrade_step == 'soak') }}"
             # kube-proxy must not be newer than a version that another API server still emulates.
             addons: "{{ upgrade_step != 'finish' or kup.node.is_in_last_batch }}"
+            hold_coredns: true
+          register: kup_components
+
+        - when: kup_components.holds_coredns | default(false)
+          block:
+            # A node that has not reconnected would send lookups to the old pods.
+            - name: Wait until the nodes follow a new endpoint
+              proxy_sync:
+
+            - name: Upgrade CoreDNS
+              kubeadm: {command: coredns, version: "{{ kube_version }}"}
 
         - name: Record the objects after the upgrade
           cluster_changes: {state: ended}

@@ -86,6 +86,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<guard::own_host::OwnHost>(),
     spec::<guard::pressure::NodePressure>(),
     spec::<guard::proxy_rollout::ProxyRollout>(),
+    spec::<guard::proxy_sync::ProxySync>(),
     spec::<guard::stop_request::StopRequest>(),
     spec::<path::UpgradePath>(),
     spec::<path::outdated_nodes::OutdatedNodes>(),

@@ -43,6 +43,7 @@ mod precheck;
 mod probes;
 mod progress;
 mod projects;
+mod proxies;
 mod recreation;
 mod repairs;
 mod restore;

@@ -125,6 +125,8 @@ node_test:
 precheck:
   arguments: '{version: 1.34.9}'
   neighbours: [trial, upgrade_guard]
+proxy_sync:
+  neighbours: [kubeadm, upgrade_guard]
 recovery_trial:
   arguments: '{path: "{{ backup }}"}'
   neighbours: [backup_check]

@@ -7,7 +7,7 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, pending, ready};
 use serde_json::{Map, Value as Json};
 
-use super::{Context, Declaration, Error, Failure, Session};
+use super::{Context, Declaration, Error, Failure, Milestone, Session};
 use crate::journal::{History, Journal, Progress};
 
 /// Condition for taking over the lock from another run.
@@ -92,6 +92,9 @@ pub trait Extension: Any + Send + Sync {
     fn retake_lock(&self, _: Context) -> BoxFuture<'_, Result<(), Failure>> {
         ready(Ok(())).boxed()
     }
+
+    /// Learns of the milestones that a task has reached.
+    fn record_milestones(&self, _: &[Milestone]) {}
 
     /// Learns that a task has changed something.
     fn record_change(&self) {}

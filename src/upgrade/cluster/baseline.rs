@@ -142,7 +142,10 @@ async fn open(context: &Context) -> Result<(), crate::actions::Error> {
     let (reference, versions) =
         tokio::try_join!(now.reference(&api), Versions::read(&api, &now.nodes))?;
     let fleet = clusters.setup.procedure.as_ref().and_then(|procedure| procedure.fleet());
-    let baseline = Baseline::opened(&demands, &now, reference, versions, fleet);
+    let mut baseline = Baseline::opened(&demands, &now, reference, versions, fleet);
+    if let Some(upgrade) = &mut baseline.upgrade {
+        upgrade.followed.extend(clusters.proxies.followed(&context.access));
+    }
     Ok(clusters.baseline.store(&api, baseline).await?)
 }
 

@@ -18,10 +18,12 @@ use super::lock::{self, Guard, GuardedRun};
 use super::node_names::KnownNames;
 use super::node_test::SurroundingsReader;
 use super::procedure::Procedure;
+use super::proxy_sync::Proxies;
 use super::{ClusterContext, cluster_choice, decrypted_copy, rebooting};
 use crate::actions::StartExtension;
 use crate::actions::{
-    ClusterEffect, Conclusion, Context, Declaration, Error, Extension, Failure, RunStart, Session,
+    ClusterEffect, Conclusion, Context, Declaration, Error, Extension, Failure, Milestone,
+    RunStart, Session,
 };
 use crate::events::Event;
 use crate::journal::Access;
@@ -56,6 +58,7 @@ pub(crate) struct Clusters {
     pub silent_hosts: SilentHosts,
     /// Whether the user knows that the API is down, or expects it.
     pub is_outage_reported: Arc<AtomicBool>,
+    pub proxies: Proxies,
     /// Coordination of concurrent drains.
     pub turns: Arc<Turns>,
     /// Coordination of concurrent tests of nodes.
@@ -166,6 +169,10 @@ impl Extension for Clusters {
 
     fn retake_lock(&self, context: Context) -> BoxFuture<'_, Result<(), Failure>> {
         lock::enter_again(context).boxed()
+    }
+
+    fn record_milestones(&self, milestones: &[Milestone]) {
+        self.proxies.observe(milestones);
     }
 
     fn record_change(&self) {

@@ -25,6 +25,7 @@ use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, Node, node};
 use crate::playbook::serial;
 use crate::upgrade::cluster::procedure::Purpose;
+use crate::upgrade::cluster::proxy_sync::ProxySync;
 use crate::upgrade::cluster::{self, ClusterContext, Roles, alerts, baseline, lock, stop};
 use crate::upgrade::precheck::{Id, Ignore, Tolerated};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
@@ -49,7 +50,8 @@ const PAUSE: Duration = Duration::from_secs(3);
 /// etcd is too slow, the result has a warning.
 ///
 /// Before a drain, the controller manager and the scheduler also have to hold their Leases, CoreDNS and kube-proxy have to be
-/// rolled out, objects that were healthy have to be so, and databases and storage have to have all their copies. The task
+/// rolled out, objects that were healthy have to be so, and databases and storage have to have all their copies. After an outage of
+/// the API, the nodes have to [follow a new endpoint](guard.md#after-an-outage-of-the-api). The task
 /// takes the lock of kured, and fails at once if another node has not passed its test. It stops the run if a person has asked for
 /// that with `kup-play stop`.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -164,11 +166,7 @@ impl Action for UpgradeGuard {
         }
 
         let mut data = Data::new(context, &gate.api, self.operators.with_known(), tolerated);
-        let mut limits = Limits::new(
-            self.timeout.seconds(),
-            self.extend_timeout.0,
-            self.health_timeout.map(Number::seconds),
-        );
+        let mut limits = self.limits();
         let poll = Poll::unlimited(PAUSE).with_backoff();
         let mut leaders = Leaders::default();
         let mut last = String::new();
@@ -182,6 +180,11 @@ impl Action for UpgradeGuard {
                 Box::pin(gate.look(&api, &mut leaders, &mut data)).await?;
             limits.record(&mut reasons, &mut warnings);
             if reasons.is_empty() {
+                // That wait has its own time limit, and the cluster can change during it.
+                if Box::pin(gate.wait_for_proxies()).await? {
+                    limits = self.limits();
+                    continue;
+                }
                 context.clusters().baseline.memory().has_drained |=
                     gate.conditions == Conditions::Drain;
                 let outcome = Outcome::default().proving(Protection::Gate.done());
@@ -238,6 +241,40 @@ impl Gate<'_> {
             && let Ok(now) = Survey::read(&self.api).await
         {
             baseline::record(self.context, &self.api, &self.demands, &now).await;
+        }
+    }
+
+    /// Waits for the nodes after an outage of the API if a drain follows, and measures them if an outage can follow. Returns whether
+    /// it has waited.
+    async fn wait_for_proxies(&self) -> Result<bool, Error> {
+        let Self { settings, context, api, .. } = self;
+        let (is_rollback, precedes_drain) = (settings.rollback.0, self.precedes_drain());
+        let is_upgrade = matches!(baseline::purpose(context), Some(Purpose::Upgrade { .. }));
+        let precedes_coredns =
+            self.conditions == Conditions::Components && (is_upgrade || is_rollback);
+        if !(precedes_drain || precedes_coredns) || context.check || api.ready().await.is_err() {
+            return Ok(false);
+        }
+
+        let roles = Roles::from_groups(context, &settings.control_planes.0, &settings.workers.0);
+        let proxies = ProxySync::with_roles(context, api, roles);
+        if precedes_drain && proxies.wait(is_rollback).await? {
+            return Ok(true);
+        }
+        if self.batch.iter().any(|host| self.planes.contains(host)) {
+            proxies.measure().await;
+        }
+        Ok(false)
+    }
+
+    /// Returns whether a drain follows. In `tasks/node.yml`, the conditions do not tell: a rollback drains after those for data.
+    fn precedes_drain(&self) -> bool {
+        let Context { templar, scope, .. } = self.context;
+        let holds =
+            |condition| templar.evaluate(condition, None, scope).is_ok_and(|value| value.is_true());
+        match baseline::purpose(self.context).is_some() && holds("kup.node.procedure") {
+            true => holds("kup.node.has_drain"),
+            false => self.conditions == Conditions::Drain,
         }
     }
 
@@ -433,6 +470,11 @@ impl UpgradeGuard {
             kubelet,
             demands,
         })
+    }
+
+    fn limits(&self) -> Limits {
+        let health = self.health_timeout.map(Number::seconds);
+        Limits::new(self.timeout.seconds(), self.extend_timeout.0, health)
     }
 
     /// Returns the objects that have to work before a drain.

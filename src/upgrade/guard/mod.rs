@@ -13,6 +13,7 @@ pub(crate) mod node_protections;
 pub(super) mod own_host;
 pub(super) mod pressure;
 pub(super) mod proxy_rollout;
+pub(super) mod proxy_sync;
 mod reason;
 pub(super) mod stop_request;
 mod workers;

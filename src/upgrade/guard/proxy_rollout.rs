@@ -13,7 +13,7 @@ use crate::actions::{
 };
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Node, Pod, Query, node};
-use crate::upgrade::cluster;
+use crate::upgrade::cluster::{self, proxy_sync::ProxySync};
 use kup_host::module_utils::args::Number;
 use kup_host::module_utils::{Needs, needs_nothing};
 
@@ -21,7 +21,7 @@ static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-sys
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Waits until kube-proxy is rolled out on all nodes that are Ready. The pod of a dead node stops the DaemonSet's own rollout,
-/// so the task then replaces the others, one at a time. In check mode, does nothing.
+/// so the task then replaces the others, one at a time. After an outage of the API, it then waits as `proxy_sync` does. In check mode, does nothing.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ProxyRollout {
@@ -58,6 +58,7 @@ impl Action for ProxyRollout {
             context.progress(state);
             poll.pause().await;
         }
+        Box::pin(ProxySync::new(context, &api).wait(false)).await?;
         Ok(Outcome::default())
     }
 }

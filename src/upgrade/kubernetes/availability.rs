@@ -146,7 +146,10 @@ pub(super) async fn slices(api: &Api) -> Result<CollectionPath, ApiError> {
 }
 
 /// Their version v1 exists since Kubernetes 1.21.
-async fn slices_in(api: &Api, namespace: Option<&str>) -> Result<CollectionPath, ApiError> {
+pub(super) async fn slices_in(
+    api: &Api,
+    namespace: Option<&str>,
+) -> Result<CollectionPath, ApiError> {
     const CURRENT: &str = "discovery.k8s.io/v1";
     let version =
         if has_version(api, CURRENT).await? { CURRENT } else { "discovery.k8s.io/v1beta1" };

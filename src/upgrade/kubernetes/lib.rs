@@ -39,6 +39,7 @@ pub mod patroni;
 pub mod placement;
 pub mod pod;
 pub mod poll;
+pub mod probe_service;
 pub mod ready;
 pub mod recreation;
 pub mod resources;

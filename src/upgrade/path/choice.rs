@@ -224,8 +224,14 @@ mod tests {
     fn minor_means_the_version_of_an_open_minor_upgrade() {
         let unfinished = |target: TargetVersion, [from, to, current]: [&str; 3]| {
             let opened = jiff::Timestamp::UNIX_EPOCH;
-            let open =
-                Upgrade { from: version(from), to: version(to), opened, closed: None, fleet: None };
+            let open = Upgrade {
+                from: version(from),
+                to: version(to),
+                opened,
+                closed: None,
+                fleet: None,
+                followed: BTreeMap::new(),
+            };
             target.unfinished(&open, version(current))
         };
         let minor = |versions| unfinished(TargetVersion::NextMinor, versions);

@@ -12,6 +12,7 @@ use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts};
 use crate::kubernetes::patience::Patience;
 use crate::kubernetes::{Api, ApiError, Node, ObjectPath, node};
 use crate::upgrade::cluster::node_test::{self, Checks, Extent, Tester};
+use crate::upgrade::cluster::proxy_sync::ProxySync;
 use crate::upgrade::cluster::{self, ClusterContext};
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
@@ -105,7 +106,10 @@ impl Action for ClusterTest {
                 Ok(Outcome::from_output(&Output { untested, ..Output::default() }))
             }
             State::Measured => measure(choose_sample(ready).map(tester).collect()).await,
-            State::Passed => self.demand(context, ready.map(tester).collect()).await,
+            State::Passed => {
+                ProxySync::new(context, &api).find_outage().await;
+                self.demand(context, ready.map(tester).collect()).await
+            }
             State::Reported => report(&api, nodes.iter().map(tester).collect()).await,
         }
     }

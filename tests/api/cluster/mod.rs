@@ -35,7 +35,7 @@ use client::Client;
 use control_plane::ControlPlane;
 pub(crate) use holds::Hold;
 use holds::Holds;
-pub(crate) use hosts::{Call, Fault, Hosts, number};
+pub(crate) use hosts::{Call, Fault, Hosts, Restart, number};
 pub(crate) use kind::Kind;
 pub(crate) use nodes::{CORDONED_BEFORE, LOCK};
 pub(crate) use observer::Observations;

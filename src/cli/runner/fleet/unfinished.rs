@@ -58,6 +58,7 @@ mod tests {
             from: minor(runs - 1),
             to: version,
             opened: now,
+            followed: BTreeMap::new(),
             closed: is_verified.then_some(now),
             fleet: Some(plan.clone()),
         });

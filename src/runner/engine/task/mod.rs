@@ -401,6 +401,7 @@ impl HostTask<'_> {
         outcome.effects = context.take_effects();
         versions::keep_templates(templar, self.task, &mut outcome.effects, dynamic);
         outcome.milestones = context.take_milestones();
+        context.session.extension.record_milestones(&outcome.milestones);
         Ok(())
     }
 

@@ -16,6 +16,7 @@ pub(crate) use self::surroundings::SurroundingsReader;
 use self::tester::not_checked;
 pub(crate) use self::tester::{Extent, Tester};
 use super::lock;
+use super::proxy_sync::ProxySync;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
     Repeat,
@@ -182,9 +183,14 @@ impl NodeTest {
         node: &Node,
         worked: &Measurement,
     ) -> Result<Outcome, Error> {
+        // Only the steps on a control plane node can have interrupted the API since the gate.
+        if node.is_control_plane() {
+            ProxySync::new(context, &tester.api).find_outage().await;
+        }
+
         let limit = self.timeout.seconds();
         let limit = if self.rollback.0 {
-            Patience::new(limit.min(ROLLBACK_TIME), false)
+            Patience::new(limit.min(tester.time_to_reconnect() + ROLLBACK_TIME), false)
         } else {
             Patience::new(limit, self.extend_timeout.0)
         };

@@ -33,7 +33,7 @@ const START: Duration = Duration::from_secs(30);
 const RETRIES: usize = 2;
 /// Time that some network plugins need to apply a policy to a new pod.
 const POLICY_DELAY: Duration = Duration::from_secs(2);
-/// Time for the network to work, once everything that it can depend on is back.
+/// Time for the network to work, once everything that it can depend on is back, and the nodes have reconnected to the API.
 const NETWORK_TIME: Duration = Duration::from_secs(60);
 /// Time for which one round of a test waits for the pod, and the pause between rounds.
 const ROUND: Duration = Duration::from_secs(5);
@@ -213,7 +213,8 @@ impl Tester {
         let image = worked.image.as_deref().unwrap_or_default();
         let mut network = Network::new(self, image, &worked.peers);
         let poll = Poll::unlimited(PAUSE);
-        let mut of_network = Poll::new(NETWORK_TIME, PAUSE);
+        let network_limit = || Poll::new(self.time_to_reconnect() + NETWORK_TIME, PAUSE);
+        let mut of_network = network_limit();
 
         self.with_cleanup(async {
             loop {
@@ -227,7 +228,7 @@ impl Tester {
                 }
                 let mut startup = None;
                 if is_slow {
-                    of_network = Poll::new(NETWORK_TIME, PAUSE);
+                    of_network = network_limit();
                     startup = self.equipment().await?.startup(&self.api).await?;
                 }
                 if !in_service {
@@ -247,6 +248,11 @@ impl Tester {
             }
         })
         .await
+    }
+
+    /// Returns the time for which the node may still be reconnecting after an outage of the API.
+    pub(super) fn time_to_reconnect(&self) -> Duration {
+        Clusters::from_session(&self.session).proxies.time_to_reconnect(&self.access)
     }
 
     async fn test_once(

@@ -59,6 +59,9 @@ pub struct Upgrade {
     /// The last upgrade of a fleet that the cluster has taken part in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fleet: Option<FleetPlan>,
+    /// Whether the Service proxy of each node followed a new endpoint when it was first probed.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub followed: BTreeMap<String, bool>,
 }
 
 /// The versions that `upgrade --clusters` has set out to install.
@@ -87,7 +90,8 @@ impl Baseline {
     pub fn from_earlier_release(health: Health, versions: Versions) -> Self {
         let opened = health.at.parse().unwrap_or_default();
         let (from, to) = (versions.oldest, versions.newest);
-        let upgrade = Upgrade { from, to, opened, closed: None, fleet: None };
+        let upgrade =
+            Upgrade { from, to, opened, closed: None, fleet: None, followed: BTreeMap::new() };
         Self { upgrade: Some(upgrade), health, ..Self::default() }
     }
 
@@ -150,6 +154,7 @@ impl Baseline {
             opened: continued.map_or_else(Timestamp::now, |upgrade| upgrade.opened),
             closed: None,
             fleet: fleet.or_else(|| stored?.upgrade.as_ref()?.fleet.clone()),
+            followed: continued.map(|upgrade| upgrade.followed.clone()).unwrap_or_default(),
         };
 
         // A resumed run can be in the middle of a drain, and the upgrade changes pod templates itself.

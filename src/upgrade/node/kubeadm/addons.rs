@@ -1,8 +1,8 @@
 //! Upgrades kube-proxy and CoreDNS after kubeadm, when the new components are known to work.
 
 use super::Kubeadm;
-use crate::edits::addons;
 use crate::edits::record::Record;
+use crate::edits::{Edit, addons};
 use crate::kubectl::Kubectl;
 use crate::layout::Root;
 use crate::proxy::Proxy;
@@ -16,6 +16,14 @@ pub(super) struct Addons<'a> {
     pub target: Version,
     /// The edits to keep.
     pub record: Option<&'a Record>,
+}
+
+/// The state of the add-ons at the end of `apply` or `node`.
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct Finished {
+    pub changed: bool,
+    /// Whether the upgrade of CoreDNS is still due.
+    pub holds_coredns: bool,
 }
 
 impl Addons<'_> {
@@ -34,13 +42,13 @@ impl Addons<'_> {
         self.are_deferred() && self.record.is_some_and(would_change)
     }
 
-    /// Upgrades the add-ons that kubeadm has skipped, and keeps their edits. Returns whether one has changed.
+    /// Upgrades the add-ons that kubeadm has skipped, and keeps their edits.
     ///
     /// CoreDNS comes when kube-proxy is rolled out. Before, a node's kube-proxy can be missing, or not yet connected to the
     /// restarted API server, and would send lookups to pods that have ended.
-    pub(super) fn finish(&self, has_kubeadm_run: bool) -> Result<bool, Failure> {
+    pub(super) fn finish(&self, has_kubeadm_run: bool) -> Result<Finished, Failure> {
         let kubectl = Kubectl::new(self.context, &self.module.kubeconfig);
-        let edits = self.record.map_or(&[][..], |record| &record.addons);
+        let edits = self.edits();
         let mut changed = addons::restore(&kubectl, edits)?;
         changed |= self.skips_proxy() && addons::upgrade_proxy(&kubectl, self.target)?;
 
@@ -49,13 +57,27 @@ impl Addons<'_> {
             self.upgrade("kube-proxy")?;
             changed |= addons::restore(&kubectl, edits)?;
         }
-        if is_due && !self.module.leaves_coredns {
-            addons::await_proxy(&kubectl, &self.context.progress);
-            self.context.progress.report("upgrading CoreDNS");
-            self.upgrade("coredns")?;
-            changed |= addons::restore(&kubectl, edits)?;
+        if !is_due || self.module.leaves_coredns {
+            return Ok(Finished { changed, holds_coredns: false });
         }
-        Ok(changed)
+
+        addons::await_proxy(&kubectl, &self.context.progress);
+        let holds_coredns = self.module.hold_coredns.0;
+        if !holds_coredns {
+            changed |= self.upgrade_coredns()?;
+        }
+        Ok(Finished { changed, holds_coredns })
+    }
+
+    /// Upgrades CoreDNS, and keeps its edits. Returns whether it had lost one.
+    pub(super) fn upgrade_coredns(&self) -> Result<bool, Failure> {
+        self.context.progress.report("upgrading CoreDNS");
+        self.upgrade("coredns")?;
+        addons::restore(&Kubectl::new(self.context, &self.module.kubeconfig), self.edits())
+    }
+
+    fn edits(&self) -> &[Edit] {
+        self.record.map_or(&[], |record| &record.addons)
     }
 
     pub(super) fn upgrade(&self, name: &str) -> Result<(), Failure> {

@@ -38,6 +38,7 @@ use super::emulation::Step;
 use super::kubectl::Kubectl;
 use super::proxy::Proxy;
 use crate::layout::{self, Root};
+use addons::Finished;
 use kup_host::module_utils::args::{self, Flag, Number, Text, TextList};
 pub(super) use kup_host::module_utils::preflight;
 use kup_host::module_utils::process::{Output, Process};
@@ -54,9 +55,9 @@ use state::ControlPlane;
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Kubeadm {
-    /// Command to run: `version`, `plan`, `diff`, `apply`, `node`, `kubeconfig` or `certs`.
+    /// Command to run: `version`, `plan`, `diff`, `apply`, `node`, `coredns`, `kubeconfig` or `certs`.
     command: Command,
-    /// Kubernetes version to upgrade to, with or without a leading `v`. Required for `apply`, `node` and
+    /// Kubernetes version to upgrade to, with or without a leading `v`. Required for `apply`, `node`, `coredns` and
     /// `kubeconfig`.
     version: Option<Text>,
     /// Path of a kubeadm configuration file: a ClusterConfiguration up to 1.29, an
@@ -77,6 +78,10 @@ pub(super) struct Kubeadm {
     restart_kubelet: Option<Flag>,
     /// Upgrade CoreDNS and kube-proxy, once all control plane nodes have the version. Default: `true`, as in kubeadm.
     addons: Option<Flag>,
+    /// Let `apply` and `node` leave CoreDNS to the command `coredns`, where kubeadm allows that: for a target of 1.32 or later,
+    /// without `config`. Default: `false`.
+    #[serde(default)]
+    hold_coredns: Flag,
     /// Step of an upgrade in two steps, for which `keep_edits` has prepared the cluster's configuration. `soak` leaves etcd
     /// and the add-ons alone; `finish` runs kubeadm again while a component emulates a version. Default: `whole`.
     #[serde(default)]
@@ -130,6 +135,8 @@ enum Command {
     Apply,
     /// Upgrades another control plane, or the kubelet configuration of a worker.
     Node,
+    /// Completes an upgrade that has held CoreDNS back.
+    Coredns,
     /// Completes an upgrade that had `restart_kubelet: false`. Run it on a drained control plane node.
     Kubeconfig,
     /// Lists when certificates expire.
@@ -149,6 +156,7 @@ impl Module for Kubeadm {
         schema_of::<results::Expirations>,
         schema_of::<results::Manifests>,
         schema_of::<results::Kubelet>,
+        schema_of::<results::Held>,
         schema_of::<results::DryRun>,
         schema_of::<results::Checks>,
         schema_of::<results::Printed>,
@@ -156,7 +164,8 @@ impl Module for Kubeadm {
 
     fn run(mut self, context: &Context) -> Result<Outcome, Failure> {
         self.ignored_by_user = self.ignore_preflight_errors.0.clone();
-        if matches!(self.command, Command::Plan | Command::Apply | Command::Node) {
+        if matches!(self.command, Command::Plan | Command::Apply | Command::Node | Command::Coredns)
+        {
             self.follow_record()?;
             self.spare_unknown_coredns(context);
         }
@@ -170,6 +179,10 @@ impl Module for Kubeadm {
             Command::Certs => self.certs(context),
             Command::Apply => phases::record(context, |context| self.apply(context)),
             Command::Node => phases::record(context, |context| self.node(context)),
+            Command::Coredns if context.check => Ok(Outcome::default()),
+            Command::Coredns => Safeguard::new(context, &self, self.target()?)?
+                .release_coredns()
+                .map(Outcome::changed),
             Command::Kubeconfig => self.upgrade_kubeconfig(context),
         }
     }
@@ -183,7 +196,7 @@ impl Kubeadm {
             Command::Apply | Command::Node if situation.is_control_plane => {
                 &[Baseline, Trial, Edits, Record, Gate]
             }
-            Command::Apply | Command::Node => &[Baseline, Edits],
+            Command::Apply | Command::Node | Command::Coredns => &[Baseline, Edits],
             Command::Kubeconfig => return Protection::DRAINED.to_vec(),
             Command::Version | Command::Plan | Command::Diff | Command::Certs => return Vec::new(),
         };
@@ -220,9 +233,10 @@ impl Kubeadm {
         if context.check {
             return Ok(Outcome::default());
         }
-        let changed = Safeguard::new(context, self, target)?.finish()?;
+        let Finished { changed, holds_coredns } =
+            Safeguard::new(context, self, target)?.finish()?;
         changes::files::complete(target)?;
-        Ok(Outcome::changed(changed))
+        Ok(Outcome::changed(changed).with_output(&results::Held { holds_coredns }))
     }
 
     fn upgrades_addons(&self) -> bool {

@@ -53,6 +53,12 @@ pub(super) struct Kubelet {
 }
 
 #[derive(Serialize, JsonSchema)]
+pub(super) struct Held {
+    /// For `apply` and `node`: whether the command `coredns` has to follow.
+    pub holds_coredns: bool,
+}
+
+#[derive(Serialize, JsonSchema)]
 pub(super) struct DryRun<'a> {
     /// For `apply` and `node` in check mode: the files that kubeadm would write.
     pub would_write: Vec<&'a String>,

@@ -7,7 +7,7 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::addons::Addons;
+use super::addons::{Addons, Finished};
 use super::mark::{Mark, Problem};
 use super::previous::Previous;
 use super::{Kubeadm, components};
@@ -209,10 +209,10 @@ impl<'a> Safeguard<'a> {
         ))
     }
 
-    /// Checks the result of kubeadm, also that of an interrupted run, and keeps the edits of the add-ons. Returns whether
-    /// one of them has changed.
-    pub(super) fn finish(&self) -> Result<bool, Failure> {
-        let (files, mut changed) = (render::live(self.host.root), false);
+    /// Checks the result of kubeadm, also that of an interrupted run, and keeps the edits of the add-ons. While CoreDNS is
+    /// held back, the upgrade counts as interrupted, so that any later run completes it.
+    pub(super) fn finish(&self) -> Result<Finished, Failure> {
+        let files = render::live(self.host.root);
         if let Some(previous) = &self.previous {
             if let Some(problem) = self.mark().and_then(|mark| mark.wait(false).err()) {
                 return Err(self.undo_for(&problem, None));
@@ -228,15 +228,34 @@ impl<'a> Safeguard<'a> {
             }
             flags_file::restore(self.host.root, &previous.kubelet_flags)?;
         }
+
+        let mut finished = Finished::default();
         if files.contains_key(API_SERVER) && self.module.upgrades_addons() {
-            changed = self.addons().finish(Previous::is_stored(self.host.root, self.target)?)?;
+            finished = self.addons().finish(Previous::is_stored(self.host.root, self.target)?)?;
         }
+        if !finished.holds_coredns {
+            self.record_completion()?;
+        }
+        Ok(finished)
+    }
+
+    /// Completes an upgrade that has held CoreDNS back. Returns whether there was one.
+    pub(super) fn release_coredns(&self) -> Result<bool, Failure> {
+        if !Previous::is_stored(self.host.root, self.target)? {
+            return Ok(false);
+        }
+        if !self.module.leaves_coredns {
+            self.addons().upgrade_coredns()?;
+        }
+        self.record_completion().map(|()| true)
+    }
+
+    fn record_completion(&self) -> Result<(), Failure> {
         if let Some(record) = &self.record {
             record::write(self.host.root, APPLIED, record)?;
             record::remove(self.host.root, PLANNED)?;
         }
-        self.forget()?;
-        Ok(changed)
+        self.forget()
     }
 
     /// Removes the stored state before the mark, which it would miss. So an interrupted run can leave a mark without a state.
@@ -424,7 +443,7 @@ mod tests {
         }
 
         /// Runs a kubeadm that succeeds, and all checks.
-        fn run(&self, kubeadm: impl FnOnce(&FakeNode)) -> Result<bool, Failure> {
+        fn run(&self, kubeadm: impl FnOnce(&FakeNode)) -> Result<Finished, Failure> {
             let mut safeguard = self.safeguard();
             safeguard.run(|| {
                 kubeadm(&self.node);
@@ -469,7 +488,7 @@ mod tests {
             node.write(FLAGS_FILE, "KUBELET_KUBEADM_ARGS=\"--v=2\"\n");
         });
 
-        assert_eq!(finished, Ok(false));
+        assert_eq!(finished, Ok(Finished::default()));
         assert_eq!(
             [PLANNED, PREVIOUS, APPLIED].map(|name| upgrade.has_record(name)),
             [false, false, true]
@@ -500,7 +519,7 @@ mod tests {
             node.write_manifest(API_SERVER, "v1.33.4", &[]);
         });
 
-        assert_eq!(finished, Ok(false));
+        assert_eq!(finished, Ok(Finished::default()));
         let commands = upgrade.node.commands();
         let position =
             |text: &str| commands.iter().position(|line| line.contains(text)).expect(text);
@@ -610,6 +629,31 @@ mod tests {
 
         let warning = safeguard.warning.expect("a warning");
         assert!(warning.contains("not checked") && warning.contains("Forbidden"), "{warning}");
+    }
+
+    #[test]
+    fn held_coredns_stays_due_until_it_is_released() {
+        let mut upgrade = Upgrade::on_control_plane();
+        upgrade.module.hold_coredns.0 = true;
+        upgrade.node.write("help-coredns", "");
+        let upgrades_of_coredns = || {
+            upgrade
+                .node
+                .commands()
+                .iter()
+                .filter(|command| command.contains("addon coredns"))
+                .count()
+        };
+
+        let finished = upgrade.run(|node| node.write_manifest(API_SERVER, "v1.33.4", &[]));
+        let repeated = upgrade.safeguard().finish();
+
+        let held = Ok(Finished { changed: false, holds_coredns: true });
+        assert_eq!([&finished, &repeated], [&held; 2]);
+        assert_eq!((upgrades_of_coredns(), upgrade.has_record(PREVIOUS)), (0, true));
+
+        assert_eq!([(); 2].map(|()| upgrade.safeguard().release_coredns()), [Ok(true), Ok(false)]);
+        assert_eq!((upgrades_of_coredns(), upgrade.has_record(PREVIOUS)), (1, false));
     }
 
     #[test]

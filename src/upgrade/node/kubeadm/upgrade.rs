@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use super::results::{Checks, DryRun, Manifests, Printed};
+use super::results::{Checks, DryRun, Held, Manifests, Printed};
 use super::state::{self, ControlPlane};
-use super::{Kubeadm, Safeguard, dry_run, failure, progress, repetition};
+use super::{Finished, Kubeadm, Safeguard, dry_run, failure, progress, repetition};
 use crate::kubectl::Kubectl;
 use crate::layout::Root;
 use crate::static_pod::{outage, revival};
@@ -72,11 +72,12 @@ impl Kubeadm {
             })?;
             Ok((output, safeguard.finish()?))
         });
-        let (output, has_changed_addons) =
+        let (output, Finished { changed: has_changed_addons, holds_coredns }) =
             upgraded.map_err(|failure: Failure| failure.with_milestones(outage.clone()))?;
         let after = state::files();
         let begun = (before != after).then_some(Milestone::Begun);
         let mut outcome = Outcome::changed(before != after || has_changed_addons)
+            .with_output(&Held { holds_coredns })
             .with_milestones(begun.into_iter().chain(outage));
         if let Some(warning) = safeguard.warning {
             outcome = outcome.with("warnings", vec![warning]);

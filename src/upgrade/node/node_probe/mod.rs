@@ -1,24 +1,29 @@
-//! `node_probe`: the parts of a node's test that only its host can answer.
+//! `node_probe`: the parts of the checks of a node that only its host can answer.
 
 mod network;
 
 use std::fs;
+use std::net::SocketAddr;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::network::{Answers, Targets};
-use super::images;
+use super::layout::{API_SERVER, ETCD, Root};
 use super::room::{Disk, Watched};
+use super::static_pod::{self, endpoint};
+use super::{images, unit_log};
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, kernels,
+    processes,
 };
 
 const FORWARDING: [&str; 2] =
     ["/proc/sys/net/ipv4/ip_forward", "/proc/sys/net/ipv6/conf/all/forwarding"];
 
-/// Answers a question of a node's test. Changes nothing.
+/// Answers a question about a node. Changes nothing.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NodeProbe {
@@ -35,6 +40,9 @@ enum Question {
     /// With the time of the oldest error.
     Errors(#[schemars(with = "Option<String>")] Option<Timestamp>),
     Pressure,
+    ApiServer,
+    /// From the network of the host.
+    Connection(SocketAddr),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -51,6 +59,25 @@ pub struct Kernel {
     pub forwards: bool,
     /// Time by the host's clock.
     pub now: Timestamp,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ControlPlane {
+    /// None if the host does not run one as a static pod.
+    pub api_server: Option<ApiServer>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ApiServer {
+    /// Time since it or the host's etcd has last started.
+    pub age: Duration,
+    /// Whether the host's admin.conf leads directly to it, and not to a load balancer.
+    pub is_endpoint: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Connection {
+    pub is_connected: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -85,6 +112,14 @@ impl NodeProbe {
     pub fn errors(since: Option<Timestamp>) -> Call<Errors> {
         Call::new(&Self { question: Question::Errors(since) })
     }
+
+    pub fn api_server() -> Call<ControlPlane> {
+        Call::new(&Self { question: Question::ApiServer })
+    }
+
+    pub fn connection(address: SocketAddr) -> Call<Connection> {
+        Call::new(&Self { question: Question::Connection(address) })
+    }
 }
 
 impl Module for NodeProbe {
@@ -111,8 +146,24 @@ impl Module for NodeProbe {
                 Outcome::from_output(&Pressure { full: Watched::read(context).into_full() })
             }
             Question::Errors(since) => {
-                Outcome::from_output(&Errors { lines: crate::unit_log::node_errors(since) })
+                Outcome::from_output(&Errors { lines: unit_log::node_errors(since) })
+            }
+            Question::ApiServer => Outcome::from_output(&ControlPlane { api_server: api_server() }),
+            Question::Connection(address) => {
+                Outcome::from_output(&Connection { is_connected: network::connects(address) })
             }
         })
     }
+}
+
+fn api_server() -> Option<ApiServer> {
+    static_pod::path(Root::HOST, API_SERVER)?;
+    let age = |component| {
+        let ages = static_pod::running(component).into_iter().filter_map(processes::age);
+        ages.map(|seconds| Duration::try_from_secs_f64(seconds).unwrap_or_default()).min()
+    };
+
+    // An API server ends all watches when it loses its etcd.
+    let age = age(API_SERVER)?.min(age(ETCD).unwrap_or(Duration::MAX));
+    Some(ApiServer { age, is_endpoint: endpoint::probe(Root::HOST).is_none() })
 }

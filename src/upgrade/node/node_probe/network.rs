@@ -1,4 +1,4 @@
-//! Connections and lookups from the network namespace of a pod.
+//! Connections and lookups from the network namespace of a pod, or of the host.
 
 use std::fs::{self, File};
 use std::io;
@@ -84,6 +84,13 @@ fn find_pod(uid: &str) -> Option<(File, Vec<u8>)> {
         let resolver = fs::read(format!("/proc/{process}/root/etc/resolv.conf")).ok()?;
         Some((File::open(namespace).ok()?, resolver))
     })
+}
+
+/// Returns whether the host can connect to a Service that may be appearing.
+pub(super) fn connects(address: SocketAddr) -> bool {
+    // A connection that has begun without a rule does not get one later, so the first attempts are short.
+    let timeouts = [TIMEOUT / 6, TIMEOUT / 3, TIMEOUT];
+    timeouts.iter().any(|timeout| TcpStream::connect_timeout(&address, *timeout).is_ok())
 }
 
 fn connect(address: SocketAddr) -> Result<(), String> {

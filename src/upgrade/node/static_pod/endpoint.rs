@@ -15,7 +15,7 @@ use kup_host::module_utils::processes;
 const RETURN: Limit = Limit::new(Duration::from_secs(90), Duration::from_millis(250));
 
 /// Returns the probe for the endpoint, unless that is just the address of this host's API server.
-pub(super) fn probe(root: Root) -> Option<Probe> {
+pub(crate) fn probe(root: Root) -> Option<Probe> {
     let text = fs::read_to_string(root.path(&layout::manifest(API_SERVER))).ok()?;
     let manifest = Manifest::parse(API_SERVER, &text);
     let own = Probe::new(|name| manifest.flag(name));

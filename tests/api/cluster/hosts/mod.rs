@@ -5,6 +5,7 @@ mod agent;
 mod faults;
 mod modules;
 mod objects;
+mod proxies;
 mod restore;
 mod states;
 mod system;
@@ -20,6 +21,8 @@ use kup_host::module_utils::{Failure, Reply};
 pub(crate) use self::faults::Fault;
 use self::modules::Files;
 use self::objects::Objects;
+use self::proxies::Proxies;
+pub(crate) use self::proxies::Restart;
 use self::restore::Member;
 use self::states::States;
 use self::system::System;
@@ -54,6 +57,7 @@ struct Script {
     breaks_app: Option<&'static str>,
     /// Steps that ran without their protection, or in a wrong order.
     violations: Vec<String>,
+    proxies: Proxies,
     objects: Objects,
     files: Files,
     admin_conf: String,
@@ -150,6 +154,7 @@ impl Cluster {
             breaks_app: None,
             has_no_network: |_, _| false,
             violations: Vec::new(),
+            proxies: Proxies::default(),
             objects: Objects::create(self),
             files: Files::create(),
             admin_conf: self.control_plane.kubeconfig.clone(),

@@ -26,7 +26,9 @@ use kup_node::image_pull::Pulled;
 use kup_node::join_host::Bundle;
 use kup_node::kubeadm::Checked;
 use kup_node::layout::ADMIN_CONF;
-use kup_node::node_probe::{Answers, Errors, Kernel, PauseImage, Pressure, Targets};
+use kup_node::node_probe::{
+    Answers, Connection, ControlPlane, Errors, Kernel, PauseImage, Pressure, Targets,
+};
 use kup_node::precheck_host::{Facts, Links, Manifest};
 use kup_node::recovery_host::{Description, Packed};
 use kup_node::trial_host::Started;
@@ -100,6 +102,12 @@ impl Script {
         }
     }
 
+    /// Notes a step that has moved pods while a node did not follow their endpoints.
+    fn check_proxies(&mut self, step: &str) {
+        self.violations
+            .extend(self.proxies.lagging().map(|node| format!("{step} while {node} lagged")));
+    }
+
     fn change(
         &mut self,
         name: &str,
@@ -120,11 +128,22 @@ impl Script {
             }
             ("kubeadm", Some("apply" | "node")) if !request.check => {
                 self.run_kubeadm(name, host, arguments)?;
+                let holds_coredns = arguments["hold_coredns"] == true && self.proxies.interrupt();
+                self.proxies.holds_coredns |= holds_coredns;
+                json!({"holds_coredns": holds_coredns})
+            }
+            ("kubeadm", Some("coredns")) => {
+                self.check_proxies("CoreDNS was upgraded");
+                self.proxies.holds_coredns = false;
                 json!({})
             }
             ("systemd", Some("restarted"))
                 if arguments["name"] == "kubelet" && !host.has_broken_kubelet =>
             {
+                self.check_proxies(&format!("{name} was drained"));
+                if !host.components.is_empty() && host.kubelet != host.packages["kubelet"] {
+                    self.proxies.interrupt();
+                }
                 host.kubelet = host.packages["kubelet"].clone();
                 json!({})
             }
@@ -257,11 +276,11 @@ impl Script {
         })
     }
 
-    fn probe(&self, name: &str, system: &System, question: &Json) -> Json {
-        let is_cut = (self.has_no_network)(name, &self.hosts);
-        let result = || if is_cut { Err("no answer".to_owned()) } else { Ok(()) };
+    fn probe(&mut self, name: &str, system: &System, question: &Json) -> Json {
         let with_parameters = question.as_object().and_then(|question| question.keys().next());
         match question.as_str().or(with_parameters.map(String::as_str)) {
+            Some("api_server") => json!(ControlPlane { api_server: self.proxies.api_server() }),
+            Some("connection") => json!(Connection { is_connected: self.proxies.follows(name) }),
             Some("pause_image") => json!(PauseImage { image: Some("pause:3.10".to_owned()) }),
             Some("kernel") => json!(Kernel {
                 boot_id: "scripted".to_owned(),
@@ -271,6 +290,8 @@ impl Script {
             Some("pressure") => json!(Pressure { full: system.full_disk.clone() }),
             Some("errors") => json!(Errors { lines: vec!["kubelet: a scripted error".to_owned()] }),
             _ => {
+                let is_cut = (self.has_no_network)(name, &self.hosts);
+                let result = || if is_cut { Err("no answer".to_owned()) } else { Ok(()) };
                 let targets: Targets =
                     serde_json::from_value(question["network"].clone()).expect("targets");
                 let connections = targets.addresses.iter().map(|_| result()).collect();
