@@ -1,8 +1,5 @@
 //! Real Patroni with PostgreSQL, Traefik, Vault and Argo CD, with their clients, while nodes are drained.
 
-use std::fs;
-use std::os::unix::fs::PermissionsExt;
-
 use serde_json::{Value as Json, json};
 
 use crate::harness::clients::Target;
@@ -23,22 +20,6 @@ const NOTICEABLE: f64 = 5.0;
 
 fn lab() -> Lab {
     Lab::with_options(1, 2, "--furnish add-ons")
-}
-
-/// Creates a local volume in the shared directory, which these nodes can use.
-fn create_volume(lab: &Lab, class: &str, name: &str, nodes: &[&str]) {
-    let (name, permissions) = (format!("{class}-{name}"), fs::Permissions::from_mode(0o777));
-    let directory = lab.path("shared").join(&name);
-    fs::create_dir(&directory).expect("cannot create a volume");
-    fs::set_permissions(directory, permissions).expect("cannot open a volume");
-
-    let on_nodes = json!({"key": "kubernetes.io/hostname", "operator": "In", "values": nodes});
-    let volume = json!({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": {
-        "capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "storageClassName": class,
-        "local": {"path": format!("/srv/shared/{name}")},
-        "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [on_nodes]}]}},
-    }});
-    lab.apply(&volume.to_string());
 }
 
 /// A cluster of Patroni without a budget.
@@ -72,7 +53,7 @@ impl Patroni {
         let mut claims: Vec<Json> = Vec::new();
         if self.has_volumes {
             for number in 0..self.replicas {
-                create_volume(lab, self.name, &number.to_string(), &["w1", "w2"]);
+                lab.create_volume(self.name, &number.to_string(), &["w1", "w2"]);
             }
             claims
                 .push(json!({"metadata": {"name": "data"}, "spec": {"storageClassName": self.name,
@@ -99,7 +80,7 @@ fn start_add_ons(lab: &Lab) {
     Patroni::DEMO.apply(lab);
     Patroni::PLAIN.apply(lab);
     for node in lab.hosts() {
-        create_volume(lab, "vault", &node, &[&node]);
+        lab.create_volume("vault", &node, &[&node]);
     }
     lab.apply(include_str!("../add_ons/vault.yaml"));
     lab.apply(include_str!("../add_ons/traefik.yaml"));

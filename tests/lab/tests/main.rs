@@ -35,6 +35,7 @@ mod parts;
 mod patch;
 mod precheck;
 mod programs;
+mod quorum;
 mod random_edits;
 mod recoveries;
 mod rehearsal;

@@ -1,5 +1,8 @@
 //! Applications that run on a cluster during the tests.
 
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
 use std::process::{Child, Stdio};
 
 use serde_json::{Value as Json, json};
@@ -29,6 +32,22 @@ pub(crate) fn deployment(name: &str, replicas: u32, script: &str) -> Json {
 impl Lab {
     pub(crate) fn wait_for_rollout(&self, namespace: &str, workload: &str) {
         self.kubectl(&["-n", namespace, "rollout", "status", workload, "--timeout=300s"]);
+    }
+
+    /// Creates a local volume in the shared directory, which these nodes can use.
+    pub(crate) fn create_volume(&self, class: &str, name: &str, nodes: &[&str]) {
+        let (name, permissions) = (format!("{class}-{name}"), fs::Permissions::from_mode(0o777));
+        let directory = self.path("shared").join(&name);
+        fs::create_dir(&directory).expect("cannot create a volume");
+        fs::set_permissions(directory, permissions).expect("cannot open a volume");
+
+        let on_nodes = json!({"key": "kubernetes.io/hostname", "operator": "In", "values": nodes});
+        let volume = json!({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": {
+            "capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "storageClassName": class,
+            "local": {"path": format!("/srv/shared/{name}")},
+            "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [on_nodes]}]}},
+        }});
+        self.apply(&volume.to_string());
     }
 
     /// Starts `app`, with three replicas, a Service, and a PodDisruptionBudget of two.
