@@ -84,7 +84,8 @@ impl Action for HostReboot {
             )));
         }
 
-        context.perform(&context.host, VirtualAddress::leave()).await?;
+        let left = context.perform(&context.host, VirtualAddress::leave()).await?;
+        context.warn_about(&context.host, &left);
         context.progress("waiting for the reboot");
         reboot.run(context).await.map(|_| outcome)
     }
