@@ -8,6 +8,8 @@ use std::time::{Duration, Instant};
 
 use tempfile::{NamedTempFile, TempDir};
 
+use super::test::OnExit;
+
 /// The result of a command.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Output {
@@ -45,19 +47,20 @@ pub(crate) struct Run {
     child: Child,
     stdout: NamedTempFile,
     stderr: NamedTempFile,
+    on_exit: OnExit,
     /// Keeps the directory until the command has ended.
     _directory: Arc<TempDir>,
 }
 
 impl Run {
-    pub(super) fn start(mut command: Command, directory: Arc<TempDir>) -> Self {
+    pub(super) fn start(mut command: Command, directory: Arc<TempDir>, on_exit: OnExit) -> Self {
         let [stdout, stderr] = [(); 2].map(|()| NamedTempFile::new().expect("cannot create a log"));
         let child = command
             .stdout(stdout.reopen().expect("cannot open a log"))
             .stderr(stderr.reopen().expect("cannot open a log"))
             .spawn()
             .unwrap_or_else(|error| panic!("cannot run {command:?}: {error}"));
-        Self { child, stdout, stderr, _directory: directory }
+        Self { child, stdout, stderr, on_exit, _directory: directory }
     }
 
     /// The output so far.
@@ -102,7 +105,9 @@ impl Run {
     /// Waits until the command ends.
     pub(crate) fn end(mut self) -> Output {
         let status = self.child.wait().expect("cannot wait for the command");
-        Output { code: status.code(), ..self.output() }
+        let output = Output { code: status.code(), ..self.output() };
+        (self.on_exit)(&output);
+        output
     }
 
     /// Sends SIGKILL. The command must still be running.

@@ -16,6 +16,7 @@ impl Test {
         let arguments = words.map(|word| word.to_str().expect("UTF-8"));
         let arguments = shlex::try_join(arguments).expect("an argument has a zero byte");
         let line = format!("stty cols 100 rows 40; exec {arguments}");
+        let on_exit = self.notify_observer();
         let script = self.program("script").with(|test| test.arguments.clear());
         let mut script = script
             .command()
@@ -44,6 +45,8 @@ impl Test {
         let stdout = String::from_utf8_lossy(&shown).into_owned();
         assert_eq!(answers.next(), None, "prompt not shown: {stdout}");
         let status = script.wait().expect("cannot wait for script");
-        Output { code: status.code(), stdout, stderr: String::new() }
+        let output = Output { code: status.code(), stdout, stderr: String::new() };
+        on_exit(&output);
+        output
     }
 }

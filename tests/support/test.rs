@@ -14,11 +14,17 @@ use std::io::{Seek, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Command;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use tempfile::TempDir;
 
 use super::run::{Output, Run};
+
+/// A function that is called before each command starts. The lab's witness sets it.
+pub(crate) static OBSERVER: OnceLock<fn(&Test) -> OnExit> = OnceLock::new();
+
+/// A function that gets the result of a command.
+pub(crate) type OnExit = Box<dyn FnOnce(&Output) + Send + Sync>;
 
 /// Returns the kup-play that is tested. KUP_TEST_BINARY has the one of `tests/build`; cargo's own is slower, because it is
 /// also the agent.
@@ -221,7 +227,21 @@ impl Test {
         stdin.rewind().expect("cannot rewind standard input");
         let mut command = self.command();
         command.stdin(stdin);
-        Run::start(command, self.temporary.clone())
+        Run::start(command, self.temporary.clone(), self.notify_observer())
+    }
+
+    /// Tells the [`OBSERVER`] that the command is about to start.
+    pub(super) fn notify_observer(&self) -> OnExit {
+        match OBSERVER.get() {
+            Some(observer) => observer(self),
+            None => Box::new(|_| {}),
+        }
+    }
+
+    /// Returns the arguments, separated by spaces and without quotes.
+    pub(crate) fn line(&self) -> String {
+        let words: Vec<_> = self.arguments.iter().map(|word| word.to_string_lossy()).collect();
+        words.join(" ")
     }
 
     /// The command, for tests that connect its standard streams themselves.

@@ -76,6 +76,7 @@ fn operator_upgrades_other_clusters_in_waves() {
     let kill = "-n kup-play delete pod -l kup-play.dev/upgrade=first --force --grace-period=0";
     operator.kubectl(&kill.split(' ').collect::<Vec<_>>());
     operator.wait_for_phase("first", "Succeeded");
+    first.start_witness("the operator's upgrade");
     assert_eq!([first.versions(), second.versions()], [[new()], [old()]]);
 
     // The next wave waits for an application that breaks after the upgrade.

@@ -33,6 +33,7 @@ fn operator_upgrades_its_own_cluster_on_schedule() {
     assert_eq!(lab.apply_upgrade("own", &spec), "");
     lab.wait_for_phase("own", "Waiting");
     let status = lab.wait_for_phase("own", "Succeeded");
+    lab.start_witness("the operator's upgrade");
 
     // The pod has left its node before that was drained.
     assert!(status["run"]["job"].as_u64() > Some(1), "{status:#}");

@@ -63,5 +63,6 @@ fn upgrade_in_thirty_lines_passes_its_check_and_works() {
     lab.assert_version(old());
 
     upgrade.run();
+    lab.start_witness("the guide's playbook");
     lab.assert_version(new());
 }

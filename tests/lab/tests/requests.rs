@@ -23,6 +23,7 @@ fn with_databases(lab: &Lab, function: impl FnOnce()) {
 
     function();
 
+    lab.wait_for_witness();
     drop(stand_ins.stdin.take());
     events.read_to_string(&mut log).expect("cannot read");
     assert!(stand_ins.wait().expect("a status").success(), "data were endangered:\n{log}");

@@ -1,6 +1,6 @@
 //! Clusters that people have lived in: the traits of `tests/lab/traits`, and edits after an upgrade.
 
-use super::{Lab, Writer, assert_has, assert_unchanged, project};
+use super::{Lab, Writer, assert_has, project};
 use crate::support::hooks::of_nodes;
 use crate::support::test::Test;
 use crate::support::versions::{minor, new, old};
@@ -71,7 +71,7 @@ pub(crate) fn upgrade_and_roll_back(lab: &Lab) {
     let user = project::user(lab);
     upgrade(lab, &user, new());
     assert_has(&lab.system("pod/kube-controller-manager-cp1"), &["--kube-api-burst=77"]);
-    assert_unchanged(&user.args(&format!("upgrade --yes -v --to {}", new())).run(), &lab.hosts());
+    lab.assert_rerun_changes_nothing(&user.args("upgrade --yes --to").arg(new()));
 
     roll_back_after_edits(lab, &user);
     writer.assert_nothing_is_lost(lab);

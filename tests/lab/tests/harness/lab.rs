@@ -4,11 +4,13 @@ use std::fs::{self, File};
 use std::io::{Seek, Write};
 use std::path::{Path, PathBuf};
 use std::process::{self, Command, Stdio};
+use std::sync::Arc;
 use std::thread::{self, sleep};
 use std::time::Duration;
 
 use serde_json::json;
 
+use super::witness::Witness;
 use crate::support::run::Output;
 use crate::support::test::Test;
 use crate::support::versions::{new, old};
@@ -20,6 +22,7 @@ pub(crate) struct Lab {
     name: String,
     directory: PathBuf,
     user: Test,
+    pub(super) witness: Arc<Witness>,
     /// Locked while the test runs.
     _lock: File,
 }
@@ -74,7 +77,8 @@ impl Lab {
 
         let cache = std::env::var("KUP_LAB_DIR").unwrap_or("/var/cache/kup-lab".to_owned());
         let directory = Path::new(&cache).join("labs").join(&name);
-        Self { name, directory, user: Self::user(), _lock: lock }
+        let witness = Witness::new(directory.clone());
+        Self { name, directory, user: Self::user(), witness, _lock: lock }
     }
 
     fn is_of_kind(&self, kind: &str) -> bool {
@@ -95,6 +99,7 @@ impl Lab {
     /// Checks that the cluster is in its first state, so that the next test needs no reset. Tests that change hosts restore
     /// them before.
     pub(crate) fn release(self) {
+        self.wait_for_witness();
         let kinds = "deployment,statefulset,pdb,pod,configmap,secret,service";
         let others = "--field-selector=metadata.name!=kubernetes";
         self.kubectl_until_success(&["delete", kinds, others, "--grace-period=1"]);
@@ -120,6 +125,7 @@ impl Lab {
     }
 
     fn run(&self, command: &str, arguments: &[&str]) -> String {
+        self.witness.before_lab_command(command, arguments);
         let output = self.command(command).args(arguments).output().expect("cannot run the lab");
         stdout(output, &format!("lab {command} {arguments:?}"))
     }
@@ -161,8 +167,9 @@ impl Lab {
         hosts.lines().map(str::to_owned).collect()
     }
 
-    /// Returns a command that runs a script on a host, as root.
+    /// Returns a command that runs a script on a host, as root. Waits for the witness if the script can disturb the cluster.
     pub(super) fn ssh_command(&self, host: &str, script: &str) -> Command {
+        self.witness.before_script(script);
         let mut ssh = Command::new("ssh");
         ssh.arg("-F").arg(self.path("ssh_config")).args([host, script]).stdin(Stdio::null());
         ssh
@@ -286,9 +293,15 @@ impl Lab {
 }
 
 impl Drop for Lab {
-    /// Frees the cores of a cluster that the next test has to reset anyway. After a failure, prints its state first.
+    /// Waits for the witness, and frees the cores of a cluster that the next test has to reset anyway. After a failure, prints
+    /// its state first.
     fn drop(&mut self) {
         if thread::panicking() {
+            self.witness.cancel();
+        }
+        let verdict = self.witness.wait();
+
+        if thread::panicking() || verdict.is_err() {
             let state = format!(
                 "{} --request-timeout=10s get nodes,pods -A -o wide; journalctl -u kubelet -n 15",
                 super::KUBECTL
@@ -297,6 +310,9 @@ impl Drop for Lab {
         }
         if !self.clean_mark().exists() {
             let _ = self.command("off").status();
+        }
+        if let Err(findings) = verdict {
+            panic!("{findings}");
         }
     }
 }

@@ -17,6 +17,7 @@ pub(crate) mod rollbacks;
 pub(crate) mod settings;
 mod users;
 pub(crate) mod wiki;
+pub(crate) mod witness;
 mod writer;
 
 pub(crate) use applications::{SERVE, deployment};
