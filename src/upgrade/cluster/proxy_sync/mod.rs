@@ -163,7 +163,7 @@ impl<'a> ProxySync<'a> {
         match seen {
             Ok(seen) => self.judge(&seen, outage, is_rollback).await?,
             Err(error) => {
-                self.wait_blindly(outage, &format!("cannot create a probe: {error}")).await
+                self.wait_blindly(outage, &format!("cannot create a probe: {error}")).await;
             }
         }
         self.with_memory(|memory| memory.waited = Some(began));
@@ -331,9 +331,10 @@ impl<'a> ProxySync<'a> {
     }
 
     async fn sleep_until(&self, end: Instant, reason: &str) {
-        let seconds = end.saturating_duration_since(Instant::now()).as_secs();
-        if seconds > 0 {
-            self.context.urgent(format!("waiting for {seconds} seconds: {reason}"));
+        if end > Instant::now() {
+            self.context.urgent(format!(
+                "waiting for the rest of the back-off, two minutes at most: {reason}"
+            ));
         }
         tokio::time::sleep_until(end.into()).await;
     }
