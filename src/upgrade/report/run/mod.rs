@@ -192,6 +192,9 @@ pub(crate) struct RunReport {
     /// Hosts whose API server was not measured during an attempt.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub api_unmeasured: BTreeSet<String>,
+    /// Seconds for which earlier attempts have seen no API, in steps that ended without a measurement.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub earlier_api_outage: Option<f64>,
     /// The findings of the last precheck.
     #[serde(skip)]
     findings: Vec<Finding>,

@@ -58,6 +58,8 @@ struct Reader {
     done: HashSet<Key>,
     /// Time of the last record of each host.
     last: HashMap<String, f64>,
+    /// Time up to which the outages of the API are counted.
+    measured_until: f64,
     /// Error that has ended the run, other than that of a task.
     error: Option<String>,
 }
@@ -83,7 +85,15 @@ impl Reader {
             Record::Resumed { at, .. } => {
                 if let Some(services) = &mut self.report.services {
                     services.end_watch(self.clock.now);
+                    let unmeasured =
+                        services.unknown.iter().filter(|span| span.from >= self.measured_until);
+                    if let Some(seconds) =
+                        unmeasured.map(|span| span.seconds()).reduce(|sum, next| sum + next)
+                    {
+                        *self.report.earlier_api_outage.get_or_insert_default() += seconds;
+                    }
                 }
+                self.measured_until = self.clock.now;
                 self.clock.resume(at);
                 self.report.resumed += 1;
                 (self.report.outcome, self.error) = (None, None);
@@ -158,6 +168,7 @@ impl Reader {
                     self.rollback.milestone(&key.host, milestone);
                     if let Milestone::ApiOutage { seconds, endpoint, is_unmeasured } = milestone {
                         if !is_unmeasured {
+                            self.measured_until = self.clock.now;
                             *self.report.api_outages.entry(key.host.clone()).or_default() +=
                                 seconds;
                         }

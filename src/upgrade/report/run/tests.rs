@@ -236,6 +236,24 @@ fn summary_says_when_an_api_server_was_not_measured() {
 }
 
 #[test]
+fn outages_of_the_api_add_up_over_all_attempts() {
+    let at = |second: u32| format!("2026-01-01T00:00:{second:02}Z");
+    let seen = |second, observed: &str| json!({"record": "services", "at": at(second), "observed": observed});
+    let mut measured = ended(50, "cp1", "Upgrade", "kubeadm", json!({"changed": true}));
+    measured["milestones"] = json!([{"milestone": "api_outage", "seconds": 5.0}]);
+    let attempts = vec![
+        seen(10, "watching"),
+        seen(12, "interrupted"),
+        task(32, "cp1", "Upgrade", "unreachable"),
+        json!({"record": "resumed", "at": at(40), "operator": "me@here"}),
+        measured,
+    ];
+
+    let summary = report(&[upgrade(), attempts].concat(), State::Finished).summary();
+    assert!(summary.contains("unavailable for at least 25 s, in all attempts"), "{summary}");
+}
+
+#[test]
 fn failure_is_followed_by_the_warning_about_it() {
     let warning = |id: &str| json!({"id": id, "severity": "warning", "object": "w1", "evidence": "seen", "fix": ""});
     let findings =

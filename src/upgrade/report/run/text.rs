@@ -158,6 +158,18 @@ impl RunReport {
 
     /// Describes how long API servers were away. Others respond while one of several is replaced.
     pub(super) fn api_outage(&self) -> Option<String> {
+        // The watch loses the API only when no server answers.
+        if let Some(earlier) = self.earlier_api_outage.filter(|_| !self.api_outages.is_empty()) {
+            let of_only_server = || self.api_outages.values().sum::<f64>();
+            let measured = self
+                .endpoint_outage
+                .filter(|_| self.api_outages.len() > 1)
+                .unwrap_or_else(of_only_server);
+            return Some(format!(
+                "unavailable for at least {}, in all attempts",
+                duration(earlier + measured)
+            ));
+        }
         if self.api_unmeasured.is_empty() {
             return self.measured_api_outage();
         }
