@@ -314,7 +314,8 @@ fn fault_from_before_is_not_demanded_but_reported_by_verify() {
     };
     enforce(Some("restricted"));
     let user = hosts.user(&cluster);
-    user.arg("verify").run().assert_message("w2: 6 of 6 checks passed");
+    // The API server cannot reach fake kubelets.
+    user.arg("verify").run().assert_message("w2: 6 of 7 checks passed");
 
     enforce(None);
     hosts.cut_pods(|name, _| name == "w1");

@@ -2,6 +2,7 @@
 
 use kup_host::paths;
 use kup_node::layout::ADMIN_CONF;
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use base64::Engine;
@@ -72,6 +73,11 @@ pub(crate) async fn persistent_api(context: &Context) -> Result<Api, Error> {
 pub(super) async fn persistent_api_for(context: &Context, access: &Access) -> Result<Api, Error> {
     if let Some(api) = context.own_api().filter(|_| *access == context.access) {
         return Ok(api);
+    }
+    if let Some(privileges) = &context.remote.become_ {
+        let mut known =
+            context.clusters().privileges.lock().unwrap_or_else(PoisonError::into_inner);
+        known.get_or_insert_with(|| privileges.clone());
     }
     let named = named_kubeconfig(access.kubeconfig.as_deref());
     let kube_context = access.context.as_deref();

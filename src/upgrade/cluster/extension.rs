@@ -29,6 +29,7 @@ use crate::events::Event;
 use crate::journal::Access;
 use crate::kubernetes::Api;
 use crate::kubernetes::drain::turns::Turns;
+use crate::transport::Become;
 
 /// The way in which a command deals with its cluster.
 #[derive(Clone, Debug, Default)]
@@ -54,6 +55,8 @@ pub(crate) struct Clusters {
     /// Whether the run continues an earlier process.
     pub is_resumed: bool,
     pub baseline: RunBaseline,
+    /// The privileges with which tasks have connected to the cluster, for its hosts after the last task.
+    pub(super) privileges: std::sync::Mutex<Option<Become>>,
     pub node_names: KnownNames,
     pub silent_hosts: SilentHosts,
     /// Whether the user knows that the API is down, or expects it.

@@ -12,6 +12,7 @@ pub(crate) mod decrypted_copy;
 pub(crate) mod diagnosis;
 mod extension;
 mod helm_info;
+pub(crate) mod hosts;
 pub(crate) mod k8s;
 pub(crate) mod lock;
 mod lock_cluster;

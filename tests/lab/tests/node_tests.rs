@@ -82,7 +82,7 @@ fn policies_and_old_faults_are_no_alarm() {
     lab.wait_for_rollout("kube-system", "deployment/coredns");
     system("label namespace --all pod-security.kubernetes.io/enforce=restricted");
     assert!(!maintain(&lab).contains("not checked"));
-    lab.kup("verify").stdout_contains("w2: 8 of 8 checks passed").run();
+    lab.kup("verify").stdout_contains("w2: 9 of 9 checks passed").run();
 
     lab.edit_system("configmap/coredns", "s/kubernetes cluster.local/kubernetes other.local/");
     system("rollout restart deployment coredns");

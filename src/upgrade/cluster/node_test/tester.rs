@@ -11,18 +11,16 @@ use serde::de::DeserializeOwned;
 use super::network::Network;
 use super::surroundings::Surroundings;
 use crate::actions::Session;
-use crate::actions::call::parse_response;
 use crate::actions::{Context, Error, Remote};
 use crate::journal::Access;
 use crate::kubernetes::drain::effects::Effects;
 use crate::kubernetes::node_test::equipment::Equipment;
-use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts, plugin, pod};
+use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts, kubelet, plugin, pod};
 use crate::kubernetes::patience::Patience;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, ApiError, Node, node};
 use crate::upgrade::cluster::Clusters;
-use crate::upgrade::cluster::{self, ClusterContext};
-use kup_host::agent::protocol::Request;
+use crate::upgrade::cluster::{self, ClusterContext, hosts};
 use kup_host::module_utils::{Call, glob};
 use kup_node::kubelet_status::KubeletStatus;
 use kup_node::node_probe::{Kernel, NodeProbe};
@@ -38,8 +36,6 @@ const NETWORK_TIME: Duration = Duration::from_secs(60);
 /// Time for which one round of a test waits for the pod, and the pause between rounds.
 const ROUND: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_secs(1);
-/// Time for an answer of the host.
-const ANSWER: Duration = Duration::from_secs(30);
 
 /// The checks of a measurement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -140,7 +136,10 @@ impl Tester {
 
         let mut worked = Measurement::default();
         if extent == Extent::Whole {
-            let equipment = self.equipment().await?;
+            let (equipment, kubelet) =
+                tokio::join!(self.equipment(), kubelet::check(&self.api, &self.name));
+            let equipment = equipment?;
+            verdicts.set(Check::Kubelet, kubelet);
             worked.daemon_sets = equipment.daemon_sets();
             self.judge_equipment(&equipment, &equipment.checks(), &worked, &mut verdicts);
             // A kubelet in a container can have another ID than its host.
@@ -150,7 +149,8 @@ impl Tester {
         }
 
         let worked = Measurement {
-            checks: verdicts.working().cloned().collect(),
+            checks: verdicts.working().filter(|check| **check != Check::Kubelet).cloned().collect(),
+            reaches_kubelet: verdicts.works(&Check::Kubelet),
             image: image.ok(),
             peers,
             at: kernel.as_ref().ok().map(|kernel| kernel.now),
@@ -260,7 +260,8 @@ impl Tester {
         worked: &Measurement,
         network: &mut Network<'_>,
     ) -> Result<Verdicts, ApiError> {
-        let checks: Vec<_> = worked.checks.iter().cloned().collect();
+        let kubelet = worked.reaches_kubelet.then_some(Check::Kubelet);
+        let checks: Vec<_> = worked.checks.iter().cloned().chain(kubelet).collect();
         let asks_kernel = checks.contains(&Check::Forwarding) || checks.contains(&Check::Boot);
         let kernel =
             if asks_kernel { self.ask(NodeProbe::kernel()).await } else { Err(String::new()) };
@@ -286,6 +287,9 @@ impl Tester {
         if checks.iter().any(|check| !check.is_of_network()) {
             let equipment = self.equipment().await?;
             self.judge_equipment(&equipment, &checks, worked, &mut verdicts);
+            if checks.contains(&Check::Kubelet) {
+                verdicts.set(Check::Kubelet, kubelet::check(&self.api, &self.name).await);
+            }
             if checks.contains(&Check::Boot) {
                 verdicts.set(Check::Boot, judge_boot(&kernel, equipment.node()));
             }
@@ -387,17 +391,7 @@ impl Tester {
 
     /// Calls the host; an error is the reason why it does not answer.
     pub(super) async fn ask<T: DeserializeOwned>(&self, call: Call<T>) -> Result<T, String> {
-        let request = Request {
-            module: call.module.to_owned(),
-            arguments: call.arguments,
-            ..Request::default()
-        };
-        let remote = self.remote.as_ref()?;
-        let answer = async { Ok::<_, Error>(remote.call(request, Vec::new()).await??) };
-
-        let outcome = tokio::time::timeout(ANSWER, answer).await;
-        let outcome = outcome.map_err(|_| "the host does not answer".to_owned())?;
-        outcome.and_then(|outcome| parse_response(&self.name, &outcome)).map_err(Error::message)
+        hosts::ask(self.remote.as_ref()?, call).await
     }
 
     /// Runs work with a test pod, which the end of the run deletes if the work is interrupted.

@@ -1,6 +1,7 @@
 //! The test of a node, as far as it uses the API: its checks, the measurement from before a drain, and the test pod.
 
 pub mod equipment;
+pub mod kubelet;
 pub mod plugin;
 pub mod pod;
 pub mod targets;
@@ -31,6 +32,8 @@ pub enum Check {
     CsiDriver(String),
     /// This driver publishes its devices in ResourceSlices.
     DeviceDriver(String),
+    /// The API server reaches the kubelet.
+    Kubelet,
     /// The kernel forwards packets before the test pod starts, for which some network plugins switch that on.
     Forwarding,
     Pod,
@@ -57,6 +60,7 @@ impl fmt::Display for Check {
             Self::Resource { name, .. } => write!(f, "the resource {name}"),
             Self::CsiDriver(name) => write!(f, "the CSI driver {name}"),
             Self::DeviceDriver(name) => write!(f, "the devices of {name}"),
+            Self::Kubelet => f.write_str("the connection from the API server to the kubelet"),
             Self::Forwarding => f.write_str("the forwarding of packets"),
             Self::Pod => f.write_str("the start of a pod"),
             Self::ApiService => f.write_str("the connection to the API's Service"),
@@ -127,7 +131,9 @@ impl Verdicts {
 #[serde(default)]
 pub struct Measurement {
     pub format: Format,
+    /// All but [`Check::Kubelet`], which format 1 cannot have in this list.
     pub checks: BTreeSet<Check>,
+    pub reaches_kubelet: bool,
     /// Image of the test pod.
     pub image: Option<String>,
     /// Services whose pods were reached, as `NAMESPACE/NAME`. A policy can forbid connections to others.
