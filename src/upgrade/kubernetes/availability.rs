@@ -36,6 +36,10 @@ pub enum Observation {
     Up { service: String },
     /// A Service had no ready pod when the watch began.
     AlreadyDown { service: String },
+    /// Hosts look up a name from now on, if they can.
+    LookupsBegun,
+    /// A host has resolved the name this many times since its last record, and may then have failed to.
+    Lookups { node: String, succeeded: usize, has_failed: bool },
     /// The host ports at the beginning or the end of the watch.
     HostPorts { ports: BTreeSet<HostPort> },
     /// The distribution of the pods at those times.

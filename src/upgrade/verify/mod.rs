@@ -3,6 +3,7 @@
 pub(crate) mod api_ready;
 pub(crate) mod cluster_test;
 pub(crate) mod health;
+mod lookups;
 pub(crate) mod node_ready;
 pub(super) mod part;
 mod proxy_skew;

@@ -10,6 +10,7 @@ use serde::Deserialize;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
+use super::lookups;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
@@ -25,7 +26,8 @@ const WATCH: &str = "the watch of the Services";
 const START: Duration = Duration::from_secs(10);
 
 /// Watches the cluster's EndpointSlices until the run ends. The summary and the report then name each Service that was without
-/// a ready pod, each host port that has moved, and the fullest node. It also starts while the API is unavailable, and does nothing in check mode.
+/// a ready pod, each host port that has moved, and the fullest node. A few hosts resolve a name meanwhile, and those failures are
+/// listed too. It also starts while the API is unavailable, and does nothing in check mode.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WatchServices {}
@@ -47,13 +49,21 @@ impl Action for WatchServices {
         let api = cluster::persistent_api(context).await;
         let observed = Arc::new(Notify::new());
         let first = observed.clone();
-        let record = move |observation| {
+        let write = move |observation| {
             journal.put(&Record::Services {
                 at: journal::now(),
                 observation: serde_json::json!(observation),
             });
+        };
+        let of_lookups = write.clone();
+        let record = move |observation| {
+            write(observation);
             observed.notify_one();
         };
+        if !undo.has_temporary(lookups::LOOKUPS) {
+            lookups::start(context, of_lookups).await;
+        }
+
         // A rollback has to work on a broken cluster.
         let Ok(api) = api else {
             record(Observation::Interrupted);

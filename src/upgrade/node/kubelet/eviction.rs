@@ -1,13 +1,10 @@
 //! The thresholds below which the kubelet evicts pods.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::Path;
 
 use serde_json::Value as Json;
 
-use crate::{flags, tree};
-use kup_host::module_utils::glob;
+use crate::flags;
 use kup_host::quantity::thousandths;
 
 /// The hard thresholds of a kubelet that sets none.
@@ -43,20 +40,10 @@ impl Thresholds {
     /// Reads those of this host's kubelet. A host without one has none.
     pub(crate) fn read() -> Self {
         let arguments = super::arguments();
-        let own = flags::last_value(&arguments, "config").map(|file| read(Path::new(file)));
-        let own = own.unwrap_or_else(super::configuration);
-        if own.is_null() && arguments.is_empty() {
+        let documents = super::documents(&arguments);
+        if documents[0].is_null() && arguments.is_empty() {
             return Self(Default::default());
         }
-
-        let directory = flags::last_value(&arguments, "config-dir");
-        let mut files: Vec<_> = directory
-            .iter()
-            .flat_map(|directory| glob::files_matching(&Path::new(directory).join("*.conf")))
-            .collect();
-        files.sort();
-        let documents: Vec<_> =
-            [own].into_iter().chain(files.iter().map(|file| read(file))).collect();
         Self::new(&documents, &arguments)
     }
 
@@ -90,10 +77,6 @@ impl Thresholds {
         let levels = self.0.iter().filter_map(|levels| levels.get(signal.name()));
         levels.filter_map(|level| bytes(level, capacity)).max().unwrap_or(0)
     }
-}
-
-fn read(file: &Path) -> Json {
-    tree::read(&fs::read_to_string(file).unwrap_or_default()).unwrap_or_default()
 }
 
 fn bytes(level: &str, capacity: u64) -> Option<u64> {

@@ -1,5 +1,6 @@
 //! The kubelet of this host: its settings, its version, and its restart.
 
+pub(crate) mod dns;
 pub(crate) mod eviction;
 pub(crate) mod flags_file;
 pub(crate) mod options;
@@ -13,6 +14,7 @@ use serde_json::Value as Json;
 
 use super::certificate::Parsed;
 use super::{flags, layout, tree};
+use kup_host::module_utils::glob;
 use kup_host::module_utils::process::Process;
 use kup_host::module_utils::{Context, Failure, commands, processes, programs};
 use kup_host::version::Version;
@@ -24,6 +26,22 @@ const DELAYS_PODS: u32 = 22;
 pub(crate) fn configuration() -> Json {
     let text = fs::read_to_string(layout::KUBELET_CONFIGURATION).unwrap_or_default();
     tree::read(&text).unwrap_or_default()
+}
+
+/// Returns the configuration of a kubelet with these arguments, and then its drop-ins in the order in which it merges them.
+fn documents(arguments: &[String]) -> Vec<Json> {
+    let read =
+        |file: &Path| tree::read(&fs::read_to_string(file).unwrap_or_default()).unwrap_or_default();
+    let own = flags::last_value(arguments, "config")
+        .map_or_else(configuration, |file| read(Path::new(file)));
+
+    let directory = flags::last_value(arguments, "config-dir");
+    let drop_ins = directory
+        .iter()
+        .flat_map(|directory| glob::files_matching(&Path::new(directory).join("*.conf")));
+    let mut files: Vec<_> = drop_ins.collect();
+    files.sort();
+    [own].into_iter().chain(files.iter().map(|file| read(file))).collect()
 }
 
 /// Files in which packages and kubeadm set the kubelet's flags.

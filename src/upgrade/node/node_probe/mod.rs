@@ -10,7 +10,8 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use self::network::{Answers, Targets};
+pub use self::network::{Answers, Streak, Streaks, Targets};
+use super::kubelet::dns::ClusterDns;
 use super::layout::{API_SERVER, ETCD, Root};
 use super::room::{Disk, Watched};
 use super::static_pod::{self, endpoint};
@@ -43,6 +44,13 @@ enum Question {
     ApiServer,
     /// From the network of the host.
     Connection(SocketAddr),
+    /// Several connections and lookups in a row, from the network of the host.
+    Reach {
+        addresses: Vec<SocketAddr>,
+        resolves: bool,
+    },
+    /// One lookup from there.
+    Lookup,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -73,6 +81,12 @@ pub struct ApiServer {
     pub age: Duration,
     /// Whether the host's admin.conf leads directly to it, and not to a load balancer.
     pub is_endpoint: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Lookup {
+    /// None if the kubelet has no name server for its pods.
+    pub is_resolved: Option<bool>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -117,6 +131,14 @@ impl NodeProbe {
         Call::new(&Self { question: Question::ApiServer })
     }
 
+    pub fn reach(addresses: Vec<SocketAddr>, resolves: bool) -> Call<Streaks> {
+        Call::new(&Self { question: Question::Reach { addresses, resolves } })
+    }
+
+    pub fn lookup() -> Call<Lookup> {
+        Call::new(&Self { question: Question::Lookup })
+    }
+
     pub fn connection(address: SocketAddr) -> Call<Connection> {
         Call::new(&Self { question: Question::Connection(address) })
     }
@@ -149,6 +171,13 @@ impl Module for NodeProbe {
                 Outcome::from_output(&Errors { lines: unit_log::node_errors(since) })
             }
             Question::ApiServer => Outcome::from_output(&ControlPlane { api_server: api_server() }),
+            Question::Reach { addresses, resolves } => Outcome::from_output(&network::streaks(
+                &addresses,
+                resolves.then(ClusterDns::read).flatten(),
+            )),
+            Question::Lookup => Outcome::from_output(&Lookup {
+                is_resolved: ClusterDns::read().map(|dns| network::resolves(&dns)),
+            }),
             Question::Connection(address) => {
                 Outcome::from_output(&Connection { is_connected: network::connects(address) })
             }

@@ -11,12 +11,15 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use simple_dns::{CLASS, Name, Packet, PacketFlag, Question, TYPE};
 
+use crate::kubelet::dns::ClusterDns;
 use kup_host::module_utils::{Failure, processes};
 use kup_host::system::enter_network;
 
 /// Time for one connection or lookup. The caller repeats those that fail.
 const TIMEOUT: Duration = Duration::from_millis(1500);
 const DNS_PORT: u16 = 53;
+/// Number of successes in a row that prove a Service. With one dead address of three, fewer would often pass.
+const STREAK: usize = 10;
 
 /// The probes for one pod.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -34,6 +37,52 @@ pub struct Answers {
     /// In the order of the addresses.
     pub connections: Vec<Result<(), String>>,
     pub lookup: Option<Result<(), String>>,
+}
+
+/// The result of several tries in a row, up to the first failure.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Streak {
+    pub successes: usize,
+    pub error: Option<String>,
+}
+
+impl Streak {
+    fn new(probe: impl Fn() -> Result<(), String>) -> Self {
+        let failure = (0..STREAK).find_map(|successes| Some((successes, probe().err()?)));
+        let (successes, error) = failure.unzip();
+        Self { successes: successes.unwrap_or(STREAK), error }
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Streaks {
+    /// In the order of the addresses.
+    pub connections: Vec<Streak>,
+    pub lookup: Option<Streak>,
+}
+
+/// Tries these addresses and this name server from the host, all concurrently.
+pub(super) fn streaks(addresses: &[SocketAddr], dns: Option<ClusterDns>) -> Streaks {
+    thread::scope(|scope| {
+        let threads =
+            addresses.iter().map(|address| scope.spawn(|| Ok(Streak::new(|| connect(*address)))));
+        let threads: Vec<_> = threads.collect();
+        let lookup = dns.map(|dns| Streak::new(|| resolve_on_host(&dns)));
+
+        let streak = |thread| {
+            joined(thread).unwrap_or_else(|error| Streak { successes: 0, error: Some(error) })
+        };
+        Streaks { connections: threads.into_iter().map(streak).collect(), lookup }
+    })
+}
+
+/// Returns whether the host resolves a name in two tries, which is what a client's resolver makes.
+pub(super) fn resolves(dns: &ClusterDns) -> bool {
+    resolve_on_host(dns).or_else(|_| resolve_on_host(dns)).is_ok()
+}
+
+fn resolve_on_host(ClusterDns { server, domain }: &ClusterDns) -> Result<(), String> {
+    resolve_at(SocketAddr::new(*server, DNS_PORT), &format!("svc.{domain}"))
 }
 
 /// Runs all probes concurrently.
@@ -57,7 +106,9 @@ fn probe_here(targets: &Targets, resolver: &[u8]) -> Answers {
     thread::scope(|scope| {
         let connections = targets.addresses.iter().map(|address| scope.spawn(|| connect(*address)));
         let connections: Vec<_> = connections.collect();
-        let lookup = targets.resolves.then(|| resolve(resolver, DNS_PORT));
+        let lookup = targets
+            .resolves
+            .then(|| Streak::new(|| resolve(resolver, DNS_PORT)).error.map_or(Ok(()), Err));
         Answers { connections: connections.into_iter().map(joined).collect(), lookup }
     })
 }
@@ -105,7 +156,11 @@ fn resolve(resolver: &[u8], port: u16) -> Result<(), String> {
     let server = SocketAddr::new(server.into(), port);
     let domain = config.get_last_search_or_domain().find(|domain| domain.starts_with("svc."));
     let domain = domain.ok_or("the pod's resolv.conf does not search the cluster's domain")?;
+    resolve_at(server, domain)
+}
 
+/// Asks for the API's Service in the domain of the Services.
+fn resolve_at(server: SocketAddr, domain: &str) -> Result<(), String> {
     let name = format!("kubernetes.default.{}", domain.trim_end_matches('.'));
     ask(server, &name).map_err(|error| format!("{name} at {}: {}", server.ip(), describe(&error)))
 }

@@ -66,6 +66,7 @@ impl RunReport {
             restore_lines => Value::from(Serde(self.etcd_restore.lines())),
             api => self.api_outage(),
             service_lines => self.service_lines(usize::MAX),
+            lookup_lines => self.lookup_lines(),
             service_lanes => services.collect::<Vec<_>>(),
             unknown => unknown.collect::<Vec<_>>(),
             moves => moves::describe(&self.moves),

@@ -6,6 +6,7 @@ mod evidence;
 mod extent;
 mod html;
 mod junit;
+mod lookups;
 mod moves;
 mod next_steps;
 mod nodes;
@@ -204,6 +205,9 @@ pub(crate) struct RunReport {
     /// `None` if the run has not watched them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub services: Option<Services>,
+    /// `None` if the run has not tried any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lookups: Option<lookups::Lookups>,
     pub backups: Vec<Backup>,
     /// Findings of the precheck that were ignored, by id and object.
     pub ignored: Vec<String>,

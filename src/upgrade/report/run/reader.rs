@@ -14,6 +14,7 @@ use super::{
 use crate::events::Status;
 use crate::events::UNHEALTHY;
 use crate::journal::{self, History, Interruption, Key, NotedFailure, Record, Start, State};
+use crate::kubernetes::availability::Observation;
 use crate::upgrade::report::cause::Cause;
 use crate::upgrade::report::earlier;
 use kup_host::module_utils::{Milestone, Part, Topic};
@@ -255,8 +256,21 @@ impl Reader {
             }
             Record::Services { at, observation } => {
                 let now = self.clock.at(at);
-                if let Ok(observation) = serde::Deserialize::deserialize(observation) {
-                    self.report.services.get_or_insert_default().observed(&observation, now);
+                match serde::Deserialize::deserialize(observation) {
+                    Ok(Observation::LookupsBegun) => {
+                        self.report.lookups.get_or_insert_default();
+                    }
+                    Ok(Observation::Lookups { node, succeeded, has_failed }) => {
+                        self.report.lookups.get_or_insert_default().add(
+                            &node,
+                            succeeded,
+                            has_failed.then_some(now),
+                        );
+                    }
+                    Ok(observation) => {
+                        self.report.services.get_or_insert_default().observed(&observation, now);
+                    }
+                    Err(_) => {}
                 }
             }
             Record::Block { at, .. } => {

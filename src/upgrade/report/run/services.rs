@@ -92,6 +92,7 @@ impl Services {
                         .for_each(|outage| outage.has_ended |= outage.was_cut_off);
                 }
             }
+            Observation::LookupsBegun | Observation::Lookups { .. } => {}
             Observation::HostPorts { ports } => self.ports.push(ports.clone()),
             Observation::Distribution(pods) => self.distributions.push(pods.clone()),
             Observation::Databases { databases } => {

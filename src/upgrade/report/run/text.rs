@@ -100,6 +100,9 @@ impl RunReport {
         for (index, text) in self.service_lines(services).iter().enumerate() {
             line(if index == 0 { "Services" } else { "" }, text);
         }
+        for (index, text) in self.lookup_lines().iter().enumerate() {
+            line(if index == 0 { "DNS" } else { "" }, text);
+        }
         if let Some(backup) = self.backups.last() {
             let is_export = backup.sha256.is_none() && !self.has_saved_hosts;
             line(if is_export { "export" } else { "backup" }, &backup.directory);
@@ -141,11 +144,18 @@ impl RunReport {
 
     /// Describes the outages of this many Services, unless the run has done nothing that could cause one.
     pub(super) fn service_lines(&self, shown: usize) -> Vec<String> {
-        let has_worked = self.has_begun
-            || !self.nodes.is_empty()
-            || self.kind == Kind::Other && self.has_changes;
-        let services = self.services.as_ref().filter(|_| has_worked);
+        let services = self.services.as_ref().filter(|_| self.may_have_disturbed());
         services.map(|services| services.lines(shown, self.resumed > 0)).unwrap_or_default()
+    }
+
+    /// Describes the lookups that have failed, under the same condition.
+    pub(super) fn lookup_lines(&self) -> Vec<String> {
+        let lookups = self.lookups.as_ref().filter(|_| self.may_have_disturbed());
+        lookups.map(super::lookups::Lookups::lines).unwrap_or_default()
+    }
+
+    fn may_have_disturbed(&self) -> bool {
+        self.has_touched_nodes() || self.kind == Kind::Other && self.has_changes
     }
 
     /// Describes the protections that the run has done without, each with a label.

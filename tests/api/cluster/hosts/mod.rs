@@ -53,6 +53,12 @@ struct Script {
     /// The call with which a host loses its connection, until it is healed.
     loss: Option<Call>,
     has_no_network: NetworkFault,
+    /// Tells the same of the host's own network.
+    has_no_services: NetworkFault,
+    /// Hosts whose next streak of connections loses a packet.
+    lost_packets: Vec<String>,
+    /// Whether the kubelets have a name server, which a run then asks all the time.
+    has_dns: bool,
     /// The module whose next call breaks the Deployment `app`.
     breaks_app: Option<&'static str>,
     /// Steps that ran without their protection, or in a wrong order.
@@ -153,6 +159,9 @@ impl Cluster {
             loss: None,
             breaks_app: None,
             has_no_network: |_, _| false,
+            has_no_services: |_, _| false,
+            lost_packets: Vec::new(),
+            has_dns: false,
             violations: Vec::new(),
             proxies: Proxies::default(),
             objects: Objects::create(self),
@@ -192,7 +201,7 @@ impl Hosts {
         let (planes, workers) = (group(true), group(false));
         let inventory = format!(
             "[kube_control_plane]\n{planes}[kube_node]\n{workers}\
-             [all:vars]\nansible_connection=local\nansible_become_exe={}\n",
+             [all:vars]\nansible_connection=local\nverify_settle=0\nansible_become_exe={}\n",
             sudo.display()
         );
         user.file("inventory", inventory).current_dir(user.directory())
@@ -254,6 +263,19 @@ impl Hosts {
     /// Lets the connections and lookups of pods fail on some hosts.
     pub(crate) fn cut_pods(&self, when: NetworkFault) {
         lock(&self.script).has_no_network = when;
+    }
+
+    /// Lets the connections and lookups of some hosts themselves fail.
+    pub(crate) fn cut_services(&self, when: NetworkFault) {
+        lock(&self.script).has_no_services = when;
+    }
+
+    pub(crate) fn lose_packet(&self, host: &str) {
+        lock(&self.script).lost_packets.push(host.to_owned());
+    }
+
+    pub(crate) fn enable_dns(&self) {
+        lock(&self.script).has_dns = true;
     }
 
     /// Returns whether the call of [`Self::fail`] has failed, and cancels it otherwise.

@@ -27,7 +27,8 @@ use kup_node::join_host::Bundle;
 use kup_node::kubeadm::Checked;
 use kup_node::layout::ADMIN_CONF;
 use kup_node::node_probe::{
-    Answers, Connection, ControlPlane, Errors, Kernel, PauseImage, Pressure, Targets,
+    Answers, Connection, ControlPlane, Errors, Kernel, Lookup, PauseImage, Pressure, Streak,
+    Streaks, Targets,
 };
 use kup_node::precheck_host::{Facts, Links, Manifest};
 use kup_node::recovery_host::{Description, Packed};
@@ -281,6 +282,23 @@ impl Script {
         match question.as_str().or(with_parameters.map(String::as_str)) {
             Some("api_server") => json!(ControlPlane { api_server: self.proxies.api_server() }),
             Some("connection") => json!(Connection { is_connected: self.proxies.follows(name) }),
+            Some("lookup") => json!(Lookup {
+                is_resolved: self.has_dns.then(|| !(self.has_no_services)(name, &self.hosts))
+            }),
+            Some("reach") => {
+                let error =
+                    (self.has_no_services)(name, &self.hosts).then(|| "no answer".to_owned());
+                let streak = Streak { successes: usize::from(error.is_none()), error };
+                let streak = match self.lost_packets.pop_if(|host| host == name) {
+                    Some(_) => Streak { successes: 3, error: Some("no answer".to_owned()) },
+                    None => streak,
+                };
+                let addresses = question["reach"]["addresses"].as_array().map_or(0, Vec::len);
+                json!(Streaks {
+                    connections: vec![streak.clone(); addresses],
+                    lookup: Some(streak)
+                })
+            }
             Some("pause_image") => json!(PauseImage { image: Some("pause:3.10".to_owned()) }),
             Some("kernel") => json!(Kernel {
                 boot_id: "scripted".to_owned(),
