@@ -56,6 +56,11 @@ impl Course {
                 self.finished += 1;
                 self.working.shift_remove(&result.host);
             }
+            // Work outside of tasks, such as the last look at a cluster.
+            Event::Progress { message, verbosity: 1, .. } if self.working.is_empty() => {
+                self.task.clone_from(message);
+                self.hosts = 0;
+            }
             Event::Progress { host, message, verbosity: ..3 } => self.note(host, message.clone()),
             Event::Retrying { host, left, .. } => self.note(host, format!("{left} retries left")),
             _ => {}

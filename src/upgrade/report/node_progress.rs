@@ -253,7 +253,7 @@ mod tests {
         let task = Arc::new(TaskInfo { name: "Drain".to_owned(), ..(*task).clone() });
         course.event(&Event::TaskStarted { task: task.clone(), hosts: 1 });
         let host = "w1".to_owned();
-        course.event(&Event::HostStarted { task, host: host.clone() });
+        course.event(&Event::HostStarted { task: task.clone(), host: host.clone() });
         assert_eq!(course.short_line(60), "1 of 3 nodes done; about 1 min left; Drain on w1");
         assert_eq!(course.short_line(40), "Drain on w1");
 
@@ -268,5 +268,10 @@ mod tests {
             course.short_line(60),
             "1 of 3 nodes done; about 1 min left; [w1] 1 pod remaining"
         );
+
+        course.event(&Event::TaskStarted { task, hosts: 0 });
+        let (host, message) = ("cp1".to_owned(), "verifying the cluster".to_owned());
+        course.event(&Event::Progress { host, message, verbosity: 1 });
+        assert_eq!(course.line(), "1 of 3 nodes done; about 1 min left; verifying the cluster");
     }
 }
