@@ -40,6 +40,8 @@
             before: baseline
             timeout: "{{ 0 if ansible_check_mode else ready_timeout }}"
             accept_rollouts: "{{ not kup.upgrades_kubelets }}"
+            # Every run ends with the whole verification, but too late for an automatic rollback.
+            settle: "{{ verify_settle if rollback_automatically and kup.is_upgrading and kup.rollback is none else omit }}"
             report: true
           register: kup_health_after
           # A rollback over several versions does not stop halfway for health.

@@ -526,6 +526,12 @@ argument_specs:
         description: >-
           Seconds to wait for a node to be Ready with the new version, for its DaemonSet pods and devices, and for objects to be healthy again. Unless you set it,
           those for pods and objects count from the last progress.
+      verify_settle:
+        type: seconds
+        default: 30
+        description: >-
+          Seconds between the start of the last moved pod and the last look of [the verification](guard.md#the-verification). A pod that crashes
+          later is not noticed.
       shorten_outages:
         type: bool
         default: true
@@ -536,10 +542,10 @@ argument_specs:
       node_test:
         type: bool
         default: true
-        feeds: [node_test.enabled, cluster_test.enabled, bluegreen_nodes.enabled]
+        feeds: [node_test.enabled, k8s_health.exercise, cluster_test.enabled, bluegreen_nodes.enabled]
         description: >-
           [Test each drained node](guard.md#the-node-test), and keep one cordoned that fails. Without it, a node is uncordoned when it
-          is Ready, and after any failure.
+          is Ready, and after any failure, and the verification tries no lookups, connections or kubelets.
       node_tasks:
         type: path
         default: ""

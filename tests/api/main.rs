@@ -59,4 +59,5 @@ mod steering;
 #[path = "../support/mod.rs"]
 mod support;
 mod upgrades;
+mod verification;
 mod waves;

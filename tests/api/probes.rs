@@ -2,10 +2,10 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::{App, Cluster, Kind, number, wait};
+use crate::cluster::{Cluster, Kind, number, wait};
 use crate::support::guides;
 use crate::support::test::Test;
-use crate::support::versions::{new, old};
+use crate::support::versions::new;
 
 const ENDPOINT: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
 const MIRROR_PODS: [&str; 3] = [
@@ -66,17 +66,7 @@ fn reader(cluster: &Cluster) -> Test {
 fn dry_runs_find_the_policies_that_would_stop_the_upgrade() {
     let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
     let user = hosts.user(&cluster);
-    let labels = json!({"k8s-app": "kube-proxy"});
-    let mut template = App::new("kube-proxy").template();
-    template["metadata"]["labels"] = labels.clone();
-    template["spec"]["containers"] =
-        json!([{"name": "kube-proxy", "image": format!("kube-proxy:{}", old())}]);
-    cluster.apply(&json!({"apiVersion": "apps/v1", "kind": "DaemonSet",
-        "metadata": {"name": "kube-proxy", "namespace": "kube-system"},
-        "spec": {"selector": {"matchLabels": labels}, "template": template}}));
-    cluster.wait_for(Kind::DAEMON_SET, "kube-system/kube-proxy", |set| {
-        set["status"]["numberReady"].as_u64() > Some(0)
-    });
+    cluster.deploy_kube_proxy(1);
 
     let of_node = "'system:nodes' in request.userInfo.groups";
     refuse(&cluster, of_node, "Warn");

@@ -1,16 +1,18 @@
 //! The cluster's baseline during a run: it is loaded for each comparison, opened before the first change of an upgrade, and carried
 //! over a restore of etcd.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use jiff::Timestamp;
 
 use super::procedure::Purpose;
 use super::{ClusterContext, Clusters};
 use crate::actions::{Context, Declaration, Milestone, Part, Session};
 use crate::events::Event;
 use crate::journal::Access;
-use crate::kubernetes::health::{Baseline, Demands, Survey};
+use crate::kubernetes::health::{Baseline, Demands, Reach, Survey};
 use crate::kubernetes::versions::Versions;
 use crate::kubernetes::{Api, ApiError};
 use kup_host::module_utils::Unprotected;
@@ -41,11 +43,24 @@ pub(crate) struct Memory {
     pub has_verified: bool,
     /// Whether the gate has let a node be drained.
     pub has_drained: bool,
+    /// The nodes that this process has changed, each with the time at which it was back in service.
+    pub changed: BTreeMap<String, Timestamp>,
+    /// The lookups, connections and kubelets that worked before a restore of etcd.
+    pub reach_before_restore: Reach,
 }
 
 impl RunBaseline {
     pub(crate) fn memory(&self) -> MutexGuard<'_, Memory> {
         self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Remembers the nodes that a task has returned to service.
+    pub(super) fn observe(&self, milestones: &[Milestone]) {
+        for milestone in milestones {
+            if let Milestone::NodeBack { node } = milestone {
+                self.memory().changed.insert(node.clone(), Timestamp::now());
+            }
+        }
     }
 
     /// Reads the baseline anew, because people can accept objects or delete it while the run waits.
@@ -96,7 +111,14 @@ impl Clusters {
         let memory = self.baseline.memory();
         let [ignored, accepted] =
             [&memory.ignored, &memory.accepted].map(|patterns| patterns.iter().cloned().collect());
-        Ok(Demands { start, stored, target: purpose.target(), ignored, accepted })
+        Ok(Demands {
+            start,
+            stored,
+            target: purpose.target(),
+            ignored,
+            accepted,
+            changed: memory.changed.clone(),
+        })
     }
 }
 

@@ -176,6 +176,7 @@ impl Extension for Clusters {
 
     fn record_milestones(&self, milestones: &[Milestone]) {
         self.proxies.observe(milestones);
+        self.baseline.observe(milestones);
     }
 
     fn record_change(&self) {

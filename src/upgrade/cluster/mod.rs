@@ -22,6 +22,7 @@ pub(crate) mod object_patterns;
 pub(crate) mod own_machine;
 pub(crate) mod procedure;
 pub(crate) mod proxy_sync;
+pub(crate) mod reach;
 pub(crate) mod rebooting;
 mod requests;
 mod roles;

@@ -18,7 +18,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::conditions::Condition;
-use crate::kubernetes::health::{Demands, Survey};
+use crate::kubernetes::health::Demands;
 use crate::kubernetes::leaders::Leaders;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
@@ -238,7 +238,7 @@ fn describe(reasons: &[Reason]) -> String {
 impl Gate<'_> {
     async fn record_damage(&self) {
         if self.settings.record_damage.0
-            && let Ok(now) = Survey::read(&self.api).await
+            && let Ok(now) = self.demands.survey(&self.api).await
         {
             baseline::record(self.context, &self.api, &self.demands, &now).await;
         }
@@ -489,6 +489,7 @@ impl UpgradeGuard {
             start: workloads::start(context, self.health_before.as_ref())?,
             ignored: self.health_ignore.0.clone(),
             accepted: Ignore::patterns(&findings, Id::StillBroken),
+            changed: context.clusters().baseline.memory().changed.clone(),
             ..Demands::default()
         };
 

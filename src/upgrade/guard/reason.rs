@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use crate::kubernetes::health::recovery::PROBATION;
 use crate::kubernetes::patience::Patience;
 
 /// Time without progress for which an add-on is waited for that did not work before the run either.
@@ -13,6 +14,8 @@ pub(super) enum Kind {
     Safety,
     /// An object that was healthy.
     Health,
+    /// One whose pods are ready, and have to stay up after a crash.
+    Probation,
     /// The pull or the startup probe of one of its pods.
     Startup,
     /// An add-on that was not, and may never be.
@@ -49,6 +52,7 @@ pub(super) struct Limits {
     /// Limit of the user for objects that were healthy.
     health: Option<Patience>,
     old_faults: Patience,
+    probation: Patience,
 }
 
 impl Limits {
@@ -58,6 +62,7 @@ impl Limits {
             is_hard: !extends,
             health: health.map(|limit| Patience::new(limit, false)),
             old_faults: Patience::new(OLD_FAULT, true),
+            probation: Patience::new(PROBATION, false),
         }
     }
 
@@ -87,14 +92,23 @@ impl Limits {
     pub(super) fn expired(&self, reasons: &[Reason]) -> Option<String> {
         let limit = |reason: &Reason| match &self.health {
             Some(own)
-                if matches!(reason.kind, Kind::Health | Kind::Startup)
+                if matches!(reason.kind, Kind::Health | Kind::Probation | Kind::Startup)
                     && !(self.is_hard && self.all.has_expired()) =>
             {
                 own
             }
             _ => &self.all,
         };
-        reasons.iter().map(limit).find(|limit| limit.has_expired()).map(Patience::describe)
+        // A healthy container needs its whole probation, unless the user has limited the gate itself.
+        let counts = |reason: &&Reason| {
+            reason.kind != Kind::Probation || self.is_hard || self.probation.has_expired()
+        };
+        reasons
+            .iter()
+            .filter(counts)
+            .map(limit)
+            .find(|limit| limit.has_expired())
+            .map(Patience::describe)
     }
 }
 

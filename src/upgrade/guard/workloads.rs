@@ -5,7 +5,7 @@ use serde_json::Value as Json;
 
 use super::reason::{Kind, Reason};
 use crate::actions::{Context, Error};
-use crate::kubernetes::health::{self, Demands, Health, Survey, Unhealthy};
+use crate::kubernetes::health::{self, Demands, Health, Unhealthy};
 use crate::kubernetes::{Api, ApiError};
 use crate::upgrade::cluster::{ClusterContext, baseline};
 use crate::upgrade::precheck::Id;
@@ -28,12 +28,12 @@ pub(super) async fn reasons(api: &Api, demands: &Demands) -> Result<Vec<Reason>,
         return Ok(Vec::new());
     }
     let reason = |one: &Unhealthy, when: &str| Reason {
-        kind: Kind::Health,
+        kind: if one.is_on_probation { Kind::Probation } else { Kind::Health },
         text: format!("{} was healthy before{when}: {}", one.object, one.reason),
         state: Some(one.state()),
     };
 
-    let comparison = demands.compare(&Survey::read(api).await?);
+    let comparison = demands.compare(&demands.survey(api).await?);
     let when = format!(" an earlier run ({})", Id::StillBroken);
     let broken = comparison.broken.iter().map(|one| reason(one, ""));
     let earlier = comparison.still_broken.iter().map(|one| reason(one, &when));

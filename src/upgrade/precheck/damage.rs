@@ -2,7 +2,7 @@
 
 use super::finding::{Finding, Id};
 use super::input::World;
-use crate::kubernetes::health::{Baseline, Demands, Survey, Unhealthy};
+use crate::kubernetes::health::{Baseline, Demands, Unhealthy};
 use crate::kubernetes::{Api, ApiError, Node};
 use kup_node::certificate::minute;
 
@@ -16,7 +16,7 @@ pub(super) async fn examine(api: &Api, world: &World) -> Result<Vec<Finding>, Ap
         ignored: world.plan.drain.health_ignore.clone(),
         ..Demands::default()
     };
-    let now = Survey::read(api).await?;
+    let now = demands.survey(api).await?;
     let comparison = demands.compare(&now);
 
     // The run returns such a node to service, and its gates then wait for the objects, as they do for a rollout.

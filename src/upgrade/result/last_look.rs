@@ -21,6 +21,7 @@ use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::precheck::{Id, Ignore};
 use crate::upgrade::report::Look;
 use crate::upgrade::verify::health::failure;
+use crate::upgrade::verify::verification::Verification;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 
 /// Time for a look that only informs.
@@ -33,8 +34,12 @@ pub(super) struct Role {
     pub has_succeeded: bool,
     /// Whether the run fails unless everything works. The look then gives objects time to recover.
     pub decides: bool,
+    /// Whether that includes what has broken before the run. A rollback or a repair only lists it.
+    pub demands_repairs: bool,
     /// Whether the run can be the cause of what has broken since its start.
     pub has_disturbed: bool,
+    /// Whether the command is a verification on its own.
+    pub only_verifies: bool,
     pub has_rolled_back: bool,
     /// Whether the run may write the baseline. Otherwise another one can be at work.
     pub stores: bool,
@@ -55,10 +60,12 @@ struct Settings {
     findings: TextList,
     timeout: Number,
     extends: Flag,
+    settle: Number,
+    exercises: Flag,
 }
 
 const SETTINGS: &str = "{'ignored': health_ignore, 'findings': precheck_ignore, 'timeout': ready_timeout, \
-    'extends': 'ready_timeout' in kup_play_defaults}";
+    'extends': 'ready_timeout' in kup_play_defaults, 'settle': verify_settle, 'exercises': node_test}";
 
 pub(super) async fn take(run: &ProcedureRun, session: &Session, role: Role) -> LastLook {
     let clusters = Clusters::from_session(session);
@@ -105,12 +112,26 @@ async fn look(
             run.purpose(),
             Purpose::Upgrade { upgrades_kubelets: false, .. }
         ),
-        awaits_earlier: true,
+        awaits_earlier: role.demands_repairs || !role.decides,
     };
     let progress = |message| {
         session.events.emit(Event::Progress { host: first_host(session), message, verbosity: 1 });
     };
-    let (survey, comparison) = Box::pin(recovery::wait(api, &demands, options, progress)).await?;
+    let verification = Verification {
+        session,
+        api,
+        demands: &demands,
+        options,
+        settle: settings.settle.seconds(),
+        // `verify` has tested each node, and compares only with an upgrade that is still open.
+        exercises: settings.exercises.0 && (!role.only_verifies || !demands.reach().is_empty()),
+        is_restored: run.supervisor.has_restored(),
+        progress: &progress,
+    };
+    let (survey, comparison) = match role.decides {
+        true => Box::pin(verification.run()).await?,
+        false => Box::pin(recovery::wait(api, &demands, options, progress)).await?,
+    };
     let nodes = listed_nodes(session, api, &survey).await?;
 
     if role.stores {
@@ -124,9 +145,11 @@ async fn look(
         true if demands.start.is_some() || role.decides => Verdict::Verified,
         true => Verdict::NotVerified,
     };
+    let mut demanded = comparison;
+    demanded.still_broken.retain(|_| role.demands_repairs);
     Ok(LastLook {
         look: Some(Look { nodes, health }),
-        failure: failure(&comparison, &demands).filter(|_| role.decides),
+        failure: failure(&demanded, &demands).filter(|_| role.decides),
     })
 }
 

@@ -92,10 +92,16 @@ impl ProcedureRun {
         let work = report.map_or(Work::Other, RunReport::work);
         let installs = work.is_upgrade() || work == Work::Hosts;
         let has_planned = self.purpose().target().is_some();
+        let demands_repairs = installs && has_planned || memory.has_verified;
+        let has_touched =
+            |report: &RunReport| report.has_touched_nodes() || !report.api_outages.is_empty();
+        let has_disturbed = memory.has_compared || report.is_some_and(has_touched);
         Role {
             has_succeeded: code == 0,
-            decides: code == 0 && (installs && has_planned || memory.has_verified),
-            has_disturbed: memory.has_compared || report.is_some_and(RunReport::has_touched_nodes),
+            decides: code == 0 && (demands_repairs || has_disturbed),
+            demands_repairs,
+            has_disturbed,
+            only_verifies: work == Work::Verification,
             has_rolled_back: report.is_some_and(|report| report.is_restored),
             stores: clusters.guard.holds_lock() || memory.has_verified,
         }

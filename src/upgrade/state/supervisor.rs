@@ -140,6 +140,11 @@ impl RunSupervisor {
         self.state.lock().run.purpose()
     }
 
+    /// Returns whether the run has restored etcd.
+    pub(crate) fn has_restored(&self) -> bool {
+        self.state.lock().run.is_restored
+    }
+
     /// Returns the health from before the run's first change.
     pub(crate) fn start_health(&self) -> Option<Health> {
         self.state.lock().run.baseline.as_ref().map(|start| start.health.clone())

@@ -7,17 +7,18 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use super::verification::Verification;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
 use crate::events::UNHEALTHY;
 use crate::kubernetes::health::{
-    Baseline, Comparison, Demands, Health, Survey, Unhealthy, describe, recovery,
+    Baseline, Comparison, Demands, Health, Reach, Survey, Unhealthy, describe, recovery,
 };
 use crate::kubernetes::versions::Versions;
 use crate::kubernetes::{Api, Node, node, pod};
 use crate::upgrade::cluster::procedure::Purpose;
-use crate::upgrade::cluster::{self, ClusterContext, baseline};
+use crate::upgrade::cluster::{self, ClusterContext, baseline, reach};
 use crate::upgrade::guard::workloads;
 use crate::upgrade::precheck::{Id, Ignore};
 use crate::upgrade::rollback::objects::Recorded;
@@ -51,6 +52,12 @@ pub(crate) struct K8sHealth {
     /// another node has a ready pod of the new version. Default: false.
     #[serde(default)]
     accept_rollouts: Flag,
+    /// With `before`, run [the verification](guard.md#the-verification) that ends each procedure now, and give moved pods this many
+    /// seconds to crash. Default: only compare.
+    settle: Option<Number>,
+    /// With `settle`, also try lookups, connections and kubelets. Default: true.
+    #[serde(default = "Flag::yes")]
+    exercise: Flag,
     /// List the unhealthy objects in the summary of the run. Default: false.
     #[serde(default)]
     report: Flag,
@@ -121,8 +128,16 @@ impl K8sHealth {
         if self.optional.0 {
             api = api.with_patience(OPTIONAL_PATIENCE);
         }
-        let survey = Survey::read(&api).await?;
-        let health = survey.reference(&api).await?.without(&self.ignore.0);
+        let look = async {
+            let survey = Survey::read(&api).await?;
+            survey.reference(&api).await.map(|health| (survey, health))
+        };
+        let (looked, reach) =
+            futures::future::join(Box::pin(look), Box::pin(self.reach(context, &api))).await;
+        let (survey, mut health) = looked?;
+        health.reach = reach;
+
+        let health = health.without(&self.ignore.0);
         let start = StartHealth { msg: summary(&health), lines: lines(&health, None), health };
         let outcome = self.with_report(Outcome::from_output(&start), &start.health);
         if context.access.kubeconfig.is_some() {
@@ -135,6 +150,21 @@ impl K8sHealth {
         }
         let lost = self.lost(&api, &start.health).await?;
         Ok(outcome.proving(start).proving(Proof::Lost(lost)))
+    }
+
+    /// Measures the lookups, connections and kubelets that the verification of a procedure demands.
+    async fn reach(&self, context: &Context, api: &Api) -> Reach {
+        if context.check || baseline::purpose(context).is_none() {
+            return Reach::new();
+        }
+        if self.restored.0 {
+            return context.clusters().baseline.memory().reach_before_restore.clone();
+        }
+        if api.ready().await.is_err() {
+            return Reach::new();
+        }
+        context.node_names().await;
+        reach::measure(&context.session, api).await
     }
 
     /// Reads the cluster's baseline before a restore of etcd can replace it, and writes it back after one.
@@ -203,9 +233,24 @@ impl K8sHealth {
             accepts_rollouts: self.accept_rollouts.0,
             awaits_earlier,
         };
-        let (survey, comparison) =
-            Box::pin(recovery::wait(&api, &demands, options, |text| context.progress(text)))
-                .await?;
+        let progress = |text| context.progress(text);
+        let (survey, comparison) = match self.settle.filter(|_| !context.check) {
+            None => Box::pin(recovery::wait(&api, &demands, options, progress)).await?,
+            Some(settle) => {
+                let (session, settle) = (&*context.session, settle.seconds());
+                let verification = Verification {
+                    session,
+                    api: &api,
+                    demands: &demands,
+                    options,
+                    settle,
+                    exercises: self.exercise.0,
+                    is_restored: false,
+                    progress: &progress,
+                };
+                Box::pin(verification.run()).await?
+            }
+        };
         // A procedure stores what it has seen at its end.
         if damage.is_some() && purpose.is_none() {
             baseline::record(context, &api, &demands, &survey).await;
@@ -245,7 +290,14 @@ impl K8sHealth {
         }
 
         let of_run = if awaits_earlier { clusters.demands(api).await? } else { Demands::default() };
-        Ok(Demands { start, ignored: self.ignore.0.clone(), accepted: self.accepted()?, ..of_run })
+        let changed = clusters.baseline.memory().changed.clone();
+        Ok(Demands {
+            start,
+            ignored: self.ignore.0.clone(),
+            accepted: self.accepted()?,
+            changed,
+            ..of_run
+        })
     }
 }
 

@@ -9,6 +9,7 @@ pub(super) mod part;
 mod proxy_skew;
 pub(crate) mod services;
 pub(crate) mod status;
+pub(crate) mod verification;
 pub(crate) mod verify_versions;
 pub(crate) mod versions;
 pub(crate) mod watch;

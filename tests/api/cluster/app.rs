@@ -3,6 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::{Cluster, Kind, Pod, wait};
+use crate::support::versions::old;
 
 /// A block that replaces the pods of `app` by ones that fit no node. The run then waits no longer for anything.
 pub(crate) const BREAK_APP: &str = "- block:
@@ -167,6 +168,19 @@ impl Cluster {
 
         self.apply(&json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": name}, "spec": spec}));
         self.wait_for_daemons(name, 3);
+    }
+
+    /// Creates kube-proxy with the old version on this number of workers, and waits until its pods are ready.
+    pub(crate) fn deploy_kube_proxy(&self, workers: usize) {
+        let labels = json!({"k8s-app": "kube-proxy"});
+        let mut template = App::new("kube-proxy").with_labels(labels.clone()).template();
+        template["spec"]["containers"] =
+            json!([{"name": "kube-proxy", "image": format!("kube-proxy:{}", old())}]);
+
+        self.apply(&json!({"apiVersion": "apps/v1", "kind": "DaemonSet",
+            "metadata": {"name": "kube-proxy", "namespace": "kube-system"},
+            "spec": {"selector": {"matchLabels": labels}, "template": template}}));
+        self.wait_for_daemons("kube-system/kube-proxy", workers);
     }
 
     /// Waits until the status of a DaemonSet has this number of ready pods.

@@ -16,13 +16,18 @@ impl Cluster {
     /// Creates the Nodes and their Leases, as kubelets do.
     pub(super) fn register_nodes(&self) {
         for (index, name) in self.nodes.iter().enumerate() {
-            self.apply(&node(name, &format!("127.0.1.{}", index + 1)));
-            self.apply(&json!({
-                "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
-                "metadata": {"namespace": "kube-node-lease", "name": name},
-                "spec": {"holderIdentity": name, "leaseDurationSeconds": 40, "renewTime": now()},
-            }));
+            self.register_node(name, &format!("127.0.1.{}", index + 1));
         }
+    }
+
+    /// Creates one Node and its Lease. Only those of the cluster's own nodes are renewed.
+    pub(crate) fn register_node(&self, name: &str, address: &str) {
+        self.apply(&node(name, address));
+        self.apply(&json!({
+            "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
+            "metadata": {"namespace": "kube-node-lease", "name": name},
+            "spec": {"holderIdentity": name, "leaseDurationSeconds": 40, "renewTime": now()},
+        }));
     }
 
     /// Cordons a node, as a user does.

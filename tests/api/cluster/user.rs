@@ -22,6 +22,7 @@ ansible_become=false
 kube_repository=keep
 maintenance_packages=false
 maintenance_reboot=never
+verify_settle=0
 ";
 
 impl Cluster {

@@ -26,7 +26,7 @@ use crate::kubernetes::drain::{self, DrainError, DrainResult, Options, PodStatus
 use crate::kubernetes::node_test::Measurement;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::recreation::Accepted;
-use crate::kubernetes::{Api, node};
+use crate::kubernetes::{Api, health, node};
 use crate::template;
 use crate::upgrade::cluster::selectors::Selectors;
 use crate::upgrade::cluster::stop::stop;
@@ -317,6 +317,7 @@ impl KubectlDrain {
             && !self.rollback.is_some_and(|flag| flag.0);
         if is_done && self.skip_accepted.0 && !node::get(api, name).await?.is_cordoned() {
             uncordon(api, name, cluster, context).await?;
+            context.clusters().baseline.memory().ignored.insert(health::node_object(name));
             return Ok(drain_outcomes::accepted(name));
         }
 

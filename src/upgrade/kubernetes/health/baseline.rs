@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::damage::{self, Damage};
-use super::{Demands, Health, Revisions, Survey, Unhealthy, checks};
+use super::{Demands, Health, Revisions, Survey, Unhealthy, checks, node_object};
 use crate::data_format::{self, FORMAT_ANNOTATION};
 use crate::fingerprint::Fingerprint;
 use crate::versions::Versions;
@@ -187,6 +187,12 @@ impl Baseline {
             broken.extend(earlier);
         }
         health.unhealthy.iter_mut().for_each(|one| one.reason.clear());
+        health.reach = demands.reach();
+        for (node, targets) in &mut health.reach {
+            if demands.ignores(&Unhealthy::new(node_object(node), String::new())) {
+                targets.clear();
+            }
+        }
 
         let mut revisions = checks::revisions(&now.objects.workloads);
         for one in broken.iter().filter(|one| one.pods.is_some()) {

@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::services::Services;
 use super::{Survey, Unhealthy};
-use crate::Node;
 use crate::daemon_sets::{Assignment, Fate};
 use crate::fingerprint::Fingerprint;
 use crate::workloads::Kind;
+use crate::{Node, Pod};
 
 /// Number of nodes that a reason lists.
 const LISTED: usize = 5;
@@ -23,6 +23,9 @@ pub(super) struct Census {
     replicas: BTreeMap<Fingerprint, i64>,
     /// Services that select a workload.
     services: BTreeSet<Fingerprint>,
+    /// Services whose pods finish by themselves, such as that of a Spark driver.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    of_jobs: BTreeSet<Fingerprint>,
     /// Nodes, grouped by their DaemonSets.
     nodes: Vec<(Assignment, BTreeSet<String>)>,
     /// Nodes whose kubelet was evicting pods.
@@ -30,7 +33,7 @@ pub(super) struct Census {
 }
 
 impl Census {
-    pub(super) fn new(survey: &Survey) -> Self {
+    pub(super) fn new(survey: &Survey, pods: &[Pod]) -> Self {
         let Survey { objects, daemon_sets, nodes, .. } = survey;
         let mut replicas = BTreeMap::new();
         for workload in objects.workloads.iter().filter(|workload| workload.kind != Kind::Job) {
@@ -38,11 +41,14 @@ impl Census {
                 workload.wanted_pods();
         }
 
-        let services = Services::new(objects).with_workloads();
+        let services = Services::new(objects);
+        let fingerprints =
+            |names: BTreeSet<String>| names.iter().map(|name| Fingerprint::new(name)).collect();
         let name = |node: &Node| node.name().to_owned();
         Self {
             replicas,
-            services: services.iter().map(|service| Fingerprint::new(service)).collect(),
+            services: fingerprints(services.with_workloads()),
+            of_jobs: fingerprints(services.of_jobs(pods)),
             nodes: group(nodes.iter().map(|node| (name(node), daemon_sets.assignment(node)))),
             under_pressure: nodes
                 .iter()
@@ -97,7 +103,7 @@ impl Census {
         self.nodes = group(assignments);
     }
 
-    /// Returns whether an object is unhealthy only because workloads were deleted or scaled up since then.
+    /// Returns whether an object is unhealthy only because workloads were deleted or scaled up since then, or jobs have succeeded.
     pub(super) fn explains(&self, now: &Unhealthy) -> bool {
         if let Some(pods) = now.pods {
             let then = self.replicas.get(&Fingerprint::new(&now.short_name()));
@@ -105,8 +111,13 @@ impl Census {
                 && then.is_some_and(|then| pods.wanted > *then && pods.ready >= *then);
         }
 
+        let was_served = |service: &String| {
+            let service = Fingerprint::new(service);
+            self.services.contains(&service)
+                || now.has_only_succeeded && self.of_jobs.contains(&service)
+        };
         !now.services.is_empty()
-            && now.services.iter().all(|service| self.services.contains(&Fingerprint::new(service)))
+            && now.services.iter().all(was_served)
             && now.workloads.keys().all(|workload| {
                 self.replicas.get(&Fingerprint::new(workload)).is_none_or(|then| *then == 0)
             })

@@ -90,14 +90,17 @@ impl Health {
     fn add(&mut self, resource: &str, metadata: &Metadata, problem: Option<Unhealthy>) {
         self.checked += 1;
 
-        let namespace =
-            if metadata.namespace.is_empty() { "_cluster" } else { &metadata.namespace };
         self.unhealthy.extend(problem.map(|problem| Unhealthy {
-            object: format!("{namespace}/{resource}/{}", metadata.name),
+            object: object_name(resource, metadata),
             created: metadata.creation_timestamp.max(problem.created),
             ..problem
         }));
     }
+}
+
+pub(super) fn object_name(resource: &str, metadata: &Metadata) -> String {
+    let namespace = if metadata.namespace.is_empty() { "_cluster" } else { &metadata.namespace };
+    format!("{namespace}/{resource}/{}", metadata.name)
 }
 
 fn problem(reason: String) -> Unhealthy {

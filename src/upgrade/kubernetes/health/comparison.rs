@@ -4,8 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
-use super::{Baseline, Health, Survey, Unhealthy};
+use super::{Baseline, Health, Reach, Survey, Unhealthy};
+use crate::{Api, ApiError, pod};
 use kup_host::version::Version;
+
+/// Number of pods above which they are read only when nothing else is missing.
+const MANY_PODS: i64 = 5000;
 
 /// All that a look at a cluster is compared with.
 #[derive(Clone, Debug, Default)]
@@ -20,6 +24,8 @@ pub struct Demands {
     pub ignored: Vec<String>,
     /// Patterns of objects that may stay broken from an earlier run.
     pub accepted: Vec<String>,
+    /// The nodes that the run has changed, each with the time at which it was back in service.
+    pub changed: BTreeMap<String, Timestamp>,
 }
 
 /// The unhealthy objects that matter.
@@ -43,7 +49,7 @@ enum Excuse {
     Final,
     /// Its pods cannot come back after their eviction, and the user has accepted that.
     Lost,
-    /// Somebody has deleted or scaled a workload.
+    /// Somebody has deleted or scaled a workload, or a job has succeeded.
     Intended,
     /// It was no better before.
     OldFault,
@@ -56,6 +62,48 @@ enum Excuse {
 }
 
 impl Demands {
+    /// Looks at the cluster. Its pods tell which ready ones are between two crashes, and which Services have only lost finished jobs.
+    pub async fn survey(&self, api: &Api) -> Result<Survey, ApiError> {
+        let mut survey = Survey::read(api).await?;
+        let Some(since) = self.since() else { return Ok(survey) };
+        let lacks_pods = |survey| self.compare(survey).broken.iter().any(|one| one.pods.is_some());
+        if survey.wanted_pods() > MANY_PODS && lacks_pods(&survey) {
+            return Ok(survey);
+        }
+
+        let pods = pod::all_briefly(api).await?;
+        survey.add_crashes(&pods, since, &self.changed, Timestamp::now());
+        survey.add_finished_jobs(&pods);
+        Ok(survey)
+    }
+
+    /// Returns the time of the first change whose effects are demanded.
+    pub fn since(&self) -> Option<Timestamp> {
+        let start = self.start.as_ref().and_then(|start| start.at.parse().ok());
+        let earlier =
+            self.stored.as_ref().filter(|stored| stored.has_demands()).and_then(Baseline::since);
+        start.into_iter().chain(earlier).min()
+    }
+
+    /// Returns the lookups, connections and kubelets that worked at the start, or before an upgrade that is still open.
+    pub fn reach(&self) -> Reach {
+        let stored = self.stored.as_ref().filter(|stored| stored.open_upgrade().is_some());
+        let mut reach = Reach::new();
+        for (node, targets) in self
+            .start
+            .iter()
+            .chain(stored.map(|stored| &stored.health))
+            .flat_map(|health| &health.reach)
+        {
+            reach.entry(node.clone()).or_default().extend(targets.iter().cloned());
+        }
+        reach
+    }
+
+    pub fn ignores(&self, one: &Unhealthy) -> bool {
+        one.matches(&self.ignored) || one.matches(&self.accepted)
+    }
+
     pub fn compare(&self, now: &Survey) -> Comparison {
         let broken = self.broken_since_start(now);
         let known: BTreeSet<_> = broken.iter().map(|one| one.object.clone()).collect();
@@ -107,7 +155,7 @@ impl Demands {
         };
 
         let excuse = |one: &Unhealthy| {
-            if one.matches(&self.ignored) || one.matches(&self.accepted) {
+            if self.ignores(one) {
                 return Some(Excuse::Ignored);
             }
             if lost.is_some_and(|lost| is_lost(lost, one)) {

@@ -4,9 +4,11 @@ mod baseline;
 mod census;
 mod checks;
 mod comparison;
+mod crashes;
 mod damage;
 mod objects;
 mod pods;
+mod reach;
 pub mod recovery;
 mod services;
 mod survey;
@@ -24,6 +26,7 @@ pub use self::baseline::{Baseline, FleetPlan, Upgrade, is_record};
 use self::census::Census;
 pub use self::comparison::{Comparison, Demands};
 use self::objects::Objects;
+pub use self::reach::{Addresses, Reach, Target};
 pub(crate) use self::services::wants_no_pods;
 pub use self::survey::Survey;
 use super::fingerprint::Fingerprint;
@@ -68,6 +71,12 @@ pub struct Unhealthy {
     /// True for a DaemonSet that no longer selects some nodes.
     #[serde(skip)]
     has_lost_nodes: bool,
+    /// True for a workload whose pods are all ready, and only have to stay up after a crash.
+    #[serde(skip)]
+    pub is_on_probation: bool,
+    /// True if the pods that are left of its Services have all succeeded.
+    #[serde(skip)]
+    has_only_succeeded: bool,
 }
 
 /// Numbers of the pods of a workload. A DaemonSet wants none on a dead node.
@@ -126,6 +135,10 @@ pub struct Health {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     #[schemars(skip)]
     pub lost: BTreeSet<String>,
+    /// The lookups, connections and kubelets that worked. Only a baseline of a procedure has them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(skip)]
+    pub reach: Reach,
     /// Only a baseline has it, and not one of an earlier release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
@@ -155,6 +168,11 @@ impl Health {
         self.unhealthy.retain(|one| !one.matches(patterns));
         self
     }
+}
+
+/// Returns the name by which results and `health_ignore` know a node.
+pub fn node_object(name: &str) -> String {
+    format!("_cluster/nodes/{name}")
 }
 
 /// Lists objects with their reasons in one sentence.

@@ -4,21 +4,11 @@ use std::collections::BTreeMap;
 
 use futures::future::try_join_all;
 use jiff::Timestamp;
-use serde::Deserialize;
 
-use crate::pod::{self, Metadata, Status};
-use crate::{Api, ApiError, Pod, Query, node};
+use crate::{Api, ApiError, Pod, node, pod};
 
 /// Number of dead nodes up to which the pods of each are listed, instead of all pods.
 const FEW_NODES: usize = 20;
-
-/// A pod without its spec, which takes most of the memory.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Brief {
-    metadata: Metadata,
-    status: Status,
-}
 
 /// Counts the unready pods that each DaemonSet wants on nodes that are not Ready, or that stay cordoned for their test.
 pub(super) async fn on_dead_nodes(api: &Api) -> Result<BTreeMap<String, i64>, ApiError> {
@@ -44,20 +34,14 @@ pub(super) async fn on_dead_nodes(api: &Api) -> Result<BTreeMap<String, i64>, Ap
 }
 
 /// Counts the pods of each workload that are ready now, but keep crashing.
-pub(super) async fn unstable(api: &Api) -> Result<BTreeMap<String, i64>, ApiError> {
-    let now = Timestamp::now();
-    let all = match api.list_as::<Brief>(&pod::ALL, &Query::default()).await {
-        Err(error) if error.is_hidden() => Vec::new(),
-        all => all?,
-    };
-
-    let pods = all.into_iter().map(|Brief { metadata, status }| Pod {
-        metadata,
-        status,
-        ..Pod::default()
-    });
-    let pods: Vec<_> = pods.filter(|pod| pod.is_available() && pod.is_unstable(now)).collect();
-    Ok(count(pods.iter()))
+pub(super) fn unstable(pods: &[Pod], now: Timestamp) -> BTreeMap<String, i64> {
+    // One that crashes more often than the probation lasts would never pass it.
+    let crashes_often =
+        |pod: &Pod| pod.recent_crash(now).is_some_and(|crash| crash.lasted() < pod::PROBATION);
+    count(
+        pods.iter()
+            .filter(|pod| pod.is_available() && (pod.is_unstable(now) || crashes_often(pod))),
+    )
 }
 
 fn count<'a>(pods: impl Iterator<Item = &'a Pod>) -> BTreeMap<String, i64> {

@@ -6,12 +6,15 @@ use std::time::Duration;
 use super::{Comparison, Demands, Survey, Unhealthy, describe, startup};
 use crate::patience::Patience;
 use crate::poll::Poll;
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, pod};
 
 /// Longest interval between two looks.
 const PAUSE: Duration = Duration::from_secs(3);
 /// Time for objects that an earlier run has waited for already.
 const SECOND_CHANCE: Duration = Duration::from_secs(10);
+/// Time in which a container that does not crash again has stayed up for long enough.
+pub const PROBATION: Duration =
+    pod::PROBATION.unsigned_abs().saturating_add(Duration::from_secs(10));
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Options {
@@ -35,7 +38,7 @@ pub async fn wait(
     let mut rollouts = Rollouts::default();
     let poll = Poll::unlimited(PAUSE).with_backoff();
     loop {
-        let survey = Survey::read(api).await?;
+        let survey = demands.survey(api).await?;
         let mut comparison = demands.compare(&survey);
 
         // With many nodes, a rollout takes hours.
@@ -62,13 +65,17 @@ pub async fn wait(
         };
         let is_hopeless =
             comparison.broken.is_empty() && startup.is_none() && awaited.iter().all(has_had_time);
-        if awaited.is_empty() || is_hopeless || patience.has_expired() {
+        // A healthy container needs its whole probation, however short the time limit is. Without one, this is a single look.
+        let is_on_probation = !options.timeout.is_zero()
+            && awaited.iter().all(|one| one.is_on_probation)
+            && poll.elapsed() < PROBATION;
+        if awaited.is_empty() || (is_hopeless || patience.has_expired()) && !is_on_probation {
             return Ok((survey, comparison));
         }
 
         let cause = startup.map(|startup| format!("; {startup}")).unwrap_or_default();
         progress(format!("waiting for {}{cause}", describe(&awaited)));
-        poll.pause_before(patience.deadline()).await;
+        poll.pause_before(if is_on_probation { poll.end() } else { patience.deadline() }).await;
     }
 }
 

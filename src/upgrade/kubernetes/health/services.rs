@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::objects::{Objects, Service, Workload, list_workloads};
 use crate::workloads::Metadata;
-use crate::{Api, ApiError, CollectionPath};
+use crate::{Api, ApiError, CollectionPath, Pod};
 
 /// Namespace and name of a Service.
 pub(super) type Key<'a> = (&'a str, &'a str);
@@ -49,6 +49,35 @@ impl<'a> Services<'a> {
             service.spec.selector.is_some() && !selected(service, near).is_empty()
         });
         selecting.map(|(_, service)| service.metadata.short_name()).collect()
+    }
+
+    /// Returns the Services that lead only to pods that finish by themselves, as `NAMESPACE/NAME`.
+    pub(super) fn of_jobs(&self, pods: &[Pod]) -> BTreeSet<String> {
+        let jobs: Vec<_> = pods.iter().filter(|pod| pod.can_finish()).cloned().collect();
+        let names = self.known.values().map(|service| service.metadata.short_name());
+        let is_of_jobs = |name: &String| {
+            self.pods_of(name, &jobs).next().is_some()
+                && self.pods_of(name, pods).all(Pod::can_finish)
+        };
+        names.filter(is_of_jobs).collect()
+    }
+
+    /// Returns those of these pods that a Service, given as `NAMESPACE/NAME`, selects.
+    pub(super) fn pods_of<'p>(
+        &'p self,
+        service: &'p str,
+        pods: &'p [Pod],
+    ) -> impl Iterator<Item = &'p Pod> {
+        let found = service.split_once('/').and_then(|key| self.known.get(&key).copied());
+        let selector = found.and_then(|service| {
+            Some((&*service.metadata.namespace, service.spec.selector.as_ref()?))
+        });
+        pods.iter().filter(move |pod| {
+            selector.is_some_and(|(namespace, selector)| {
+                pod.metadata.namespace == namespace
+                    && selector.iter().all(|(name, value)| pod.metadata.labels[name] == *value)
+            })
+        })
     }
 
     /// Returns those of these Services that do not answer, as `NAMESPACE/NAME`.

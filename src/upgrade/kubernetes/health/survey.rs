@@ -1,15 +1,14 @@
 //! One look at a cluster, with all that a comparison of its health needs.
 
-use std::collections::BTreeMap;
-
 use jiff::Timestamp;
 
 use super::census::Census;
 use super::objects::Objects;
+use super::services::Services;
 use super::{Health, Unhealthy, pods};
 use crate::api::unless_hidden;
 use crate::daemon_sets::DaemonSets;
-use crate::{Api, ApiError, Node, node};
+use crate::{Api, ApiError, Node, Pod, node, pod};
 
 pub struct Survey {
     pub health: Health,
@@ -36,11 +35,27 @@ impl Survey {
 
     /// Returns the health in the form with which later ones are compared. That takes a look at all pods.
     pub async fn reference(&self, api: &Api) -> Result<Health, ApiError> {
-        Ok(self.reference_with(pods::unstable(api).await?))
+        Ok(self.reference_with(&pod::all_briefly(api).await?))
     }
 
-    pub(super) fn reference_with(&self, unstable: BTreeMap<String, i64>) -> Health {
-        Health { unstable, census: Some(Census::new(self)), ..self.health.clone() }
+    pub(super) fn reference_with(&self, pods: &[Pod]) -> Health {
+        let unstable = pods::unstable(pods, Timestamp::now());
+        Health { unstable, census: Some(Census::new(self, pods)), ..self.health.clone() }
+    }
+
+    /// Returns the number of pods that the workloads want.
+    pub(super) fn wanted_pods(&self) -> i64 {
+        self.objects.workloads.iter().map(super::objects::Workload::wanted_pods).sum()
+    }
+
+    /// Notes the unhealthy objects whose Services have no pods but those that have succeeded.
+    pub(super) fn add_finished_jobs(&mut self, pods: &[Pod]) {
+        let services = Services::new(&self.objects);
+        for one in self.health.unhealthy.iter_mut().filter(|one| one.workloads.is_empty()) {
+            let mut behind =
+                one.services.iter().flat_map(|service| services.pods_of(service, pods));
+            one.has_only_succeeded = behind.all(|pod| pod.status.phase == "Succeeded");
+        }
     }
 
     /// Returns the unhealthy objects, including the DaemonSets that have lost nodes since an earlier time.

@@ -123,14 +123,14 @@ impl Cluster {
         let (now, demands) = (self.survey(), Demands { target: Some(target), ..self.demands() });
         let versions =
             Versions { oldest: self.version, control_plane: self.version, newest: self.version };
-        let reference = now.reference_with(BTreeMap::new());
+        let reference = now.reference_with(&[]);
         self.stored = Some(Baseline::opened(&demands, &now, reference, versions, None));
     }
 
     fn end_run(&mut self, ignored: &[&str]) {
         let ignored = ignored.iter().map(ToString::to_string).collect();
         let (now, demands) = (self.survey(), Demands { ignored, ..self.demands() });
-        let reference = now.reference_with(BTreeMap::new());
+        let reference = now.reference_with(&[]);
         self.stored = Some(Baseline::renewed(&demands, &now, reference, |_| true));
     }
 
@@ -260,7 +260,7 @@ async fn record_of_0_4_0_is_demanded_until_the_workload_is_as_good_as_before() {
             (cluster.survey(), Demands { stored: stored.clone(), ..Demands::default() });
         assert_eq!(demands.compare(&now).still_broken.len(), usize::from(ready < 2));
 
-        let reference = now.reference_with(BTreeMap::new());
+        let reference = now.reference_with(&[]);
         cluster.stored = Some(Baseline::renewed(&demands, &now, reference, |_| true));
         assert_eq!(cluster.errors().len(), usize::from(ready < 2));
     }
@@ -299,7 +299,7 @@ fn baseline_of_a_large_cluster_fits_a_config_map_and_has_no_messages() {
     let now =
         Survey::new(all, DaemonSets::from_json(sets.collect()), nodes.collect(), Timestamp::now());
 
-    let reference = now.reference_with(BTreeMap::new());
+    let reference = now.reference_with(&[]);
     let baseline = Baseline::renewed(&Demands::default(), &now, reference, |_| true);
     let size = baseline.to_object().expect("an object").to_string().len();
     assert!(size < 1 << 20, "{size} bytes");

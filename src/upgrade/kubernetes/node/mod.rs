@@ -2,6 +2,7 @@
 
 mod awaiting;
 mod cordon;
+mod leases;
 mod left_out;
 mod pending_test;
 pub mod steering;
@@ -16,6 +17,7 @@ pub use awaiting::{
     AWAITS_UPGRADE, set_all_await_upgrade, set_awaits_upgrade, unmark_all, unmark_labelled,
 };
 pub use cordon::{CORDONED_BEFORE, cordon, forget_cordon, uncordon};
+pub use leases::Leases;
 pub use left_out::{leave_out, marked_as_left_out, take_back};
 pub use pending_test::{Stage, TEST_LABEL, end_test, marked_for_test, record_test, require_test};
 

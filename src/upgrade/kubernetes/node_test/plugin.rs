@@ -1,4 +1,4 @@
-//! The pods of a node's network plugin, and their own errors. They are recognised by the CNI directories that they mount.
+//! The pods of a node's network plugin, and their own errors.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -24,26 +24,7 @@ static ERROR: LazyLock<Regex> = LazyLock::new(|| {
 #[serde(default)]
 struct Pod {
     metadata: pod::Metadata,
-    spec: Spec,
     status: Status,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Spec {
-    volumes: Vec<Volume>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct Volume {
-    host_path: HostPath,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct HostPath {
-    path: String,
 }
 
 #[derive(Default, Deserialize)]
@@ -92,25 +73,18 @@ pub async fn describe(
     is_suspect: impl Fn(String) -> bool,
 ) -> Result<Vec<String>, ApiError> {
     let api = api.clone().with_patience(ANSWER);
-    let pods: Vec<Pod> = api.list_as(&pod::ALL, &pod::query_for_node(node)?).await?;
+    let mut pods = pod::on_node(&api, node).await?;
+    pods.retain(|pod| pod.is_of_network_plugin() && pod.workload().is_some_and(&is_suspect));
 
     let mut lines = Vec::new();
-    for pod in &pods {
-        if pod.is_of_plugin() && pod.metadata.workload().is_some_and(&is_suspect) {
-            lines.push(pod.describe(&api, since).await);
-        }
+    for pod::Metadata { namespace, name, .. } in pods.iter().map(|pod| &pod.metadata) {
+        let object = api.get(&*Resource::pods().object(Some(namespace), name)?).await?;
+        lines.push(Pod::deserialize(object).unwrap_or_default().describe(&api, since).await);
     }
     Ok(lines)
 }
 
 impl Pod {
-    fn is_of_plugin(&self) -> bool {
-        let is_of_cni =
-            |volume: &Volume| volume.host_path.path.split('/').any(|part| part == "cni");
-        self.metadata.controller().is_some_and(|owner| owner.kind == "DaemonSet")
-            && self.spec.volumes.iter().any(is_of_cni)
-    }
-
     async fn describe(&self, api: &Api, since: Timestamp) -> String {
         let pod::Metadata { namespace, name, .. } = &self.metadata;
         let Status { init_container_statuses, container_statuses } = &self.status;

@@ -1,5 +1,6 @@
 //! Pods, with the fields that drains and checks use.
 
+mod crashes;
 mod spread;
 mod volumes;
 
@@ -10,6 +11,9 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+pub(crate) use self::crashes::Crash;
+pub use self::crashes::PROBATION;
+use self::crashes::Runs;
 pub use self::spread::Spread;
 pub use self::volumes::Writable;
 use self::volumes::{Mounts, Volumes};
@@ -21,9 +25,6 @@ use kup_host::module_utils::Origin;
 
 /// Label by which a ReplicaSet of a Deployment selects its pods.
 pub(crate) const HASH: &str = "pod-template-hash";
-/// A container is unstable after this many restarts, until it has run for as long as the kubelet needs to forget them.
-const RESTARTS: u32 = 3;
-const STABLE: SignedDuration = SignedDuration::from_mins(10);
 /// Time that kubeadm's startup probes give a component, and a minute.
 const STARTUP: SignedDuration = SignedDuration::from_mins(5);
 /// Labels that GitLab's runner, Jenkins, Woodpecker, Airflow and Spark give the pods of their jobs.
@@ -206,48 +207,7 @@ pub struct Status {
     #[serde(rename = "podIP")]
     address: Option<Box<str>>,
     conditions: Conditions,
-    container_statuses: Crashes,
-}
-
-/// Facts about the containers of a pod that keep crashing.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(from = "Vec<ContainerStatus>")]
-struct Crashes {
-    last: Option<Timestamp>,
-}
-
-impl From<Vec<ContainerStatus>> for Crashes {
-    fn from(containers: Vec<ContainerStatus>) -> Self {
-        let restarted = containers.into_iter().filter(|own| own.restart_count >= RESTARTS);
-        let crashes = restarted.filter_map(|container| {
-            let Terminated { reason, started_at, finished_at } = container.last_state.terminated?;
-            // A reboot ends containers for an unknown reason.
-            let is_crash = reason != "Unknown" && finished_at?.duration_since(started_at?) < STABLE;
-            finished_at.filter(|_| is_crash)
-        });
-        Self { last: crashes.max() }
-    }
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct ContainerStatus {
-    restart_count: u32,
-    last_state: LastState,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct LastState {
-    terminated: Option<Terminated>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct Terminated {
-    reason: String,
-    started_at: Option<Timestamp>,
-    finished_at: Option<Timestamp>,
+    container_statuses: Runs,
 }
 
 /// Facts about the conditions of a pod that drains need.
@@ -281,6 +241,32 @@ struct Condition {
 /// Lists the pods of all namespaces.
 pub async fn all(api: &Api) -> Result<Vec<Pod>, ApiError> {
     api.list_as(&ALL, &Query::default()).await
+}
+
+/// Lists the pods of all namespaces with only the node and the restart policy of their spec, which takes most of the memory. An
+/// account that must not see them gets none.
+pub async fn all_briefly(api: &Api) -> Result<Vec<Pod>, ApiError> {
+    #[derive(Default, Deserialize)]
+    #[serde(default)]
+    struct Brief {
+        metadata: Metadata,
+        spec: BriefSpec,
+        status: Status,
+    }
+    #[derive(Default, Deserialize)]
+    #[serde(default, rename_all = "camelCase")]
+    struct BriefSpec {
+        node_name: String,
+        restart_policy: Option<Box<str>>,
+    }
+
+    let all = crate::api::unless_hidden(api.list_as::<Brief>(&ALL, &Query::default()).await)?;
+    let pod = |Brief { metadata, spec: BriefSpec { node_name, restart_policy }, status }| Pod {
+        metadata,
+        spec: Spec { node_name, restart_policy, ..Spec::default() },
+        status,
+    };
+    Ok(all.into_iter().map(pod).collect())
 }
 
 /// Lists the pods of a namespace that a query selects.
@@ -359,11 +345,6 @@ impl Pod {
         self.metadata.annotations.last_member.is_some()
     }
 
-    /// Returns whether one of its containers keeps crashing, even if it runs at this moment.
-    pub fn is_unstable(&self, now: Timestamp) -> bool {
-        self.status.container_statuses.last.is_some_and(|crash| now.duration_since(crash) < STABLE)
-    }
-
     /// Returns whether its annotations request an address, which a second pod of its template would have too.
     pub fn has_fixed_address(&self) -> bool {
         let Annotations { networks, calico_addresses, calico_own_addresses, .. } =
@@ -432,10 +413,20 @@ impl Pod {
         self.spec.containers.iter().chain(&self.spec.init_containers)
     }
 
+    /// Returns whether it finishes when its containers have succeeded.
+    pub(crate) fn can_finish(&self) -> bool {
+        matches!(self.spec.restart_policy.as_deref(), Some("Never" | "OnFailure"))
+    }
+
+    /// Returns whether it belongs to a workload that is meant to keep running.
+    pub fn is_long_lived(&self) -> bool {
+        self.metadata.controller().is_some()
+            && !(self.can_finish() || self.is_mirror() || self.is_ending())
+    }
+
     /// Returns whether it has no controller, and finishes when its containers have succeeded.
     pub fn is_one_off(&self) -> bool {
-        let can_finish = matches!(self.spec.restart_policy.as_deref(), Some("Never" | "OnFailure"));
-        can_finish
+        self.can_finish()
             && self.metadata.controller().is_none()
             && !self.is_finished()
             && !self.is_ending()

@@ -88,6 +88,13 @@ impl Pod {
         self.spec.volumes.lasting.iter().any(|volume| volume.host_path.is_some())
     }
 
+    /// Returns whether it belongs to a DaemonSet that mounts a CNI directory of the host, as every network plugin does.
+    pub fn is_of_network_plugin(&self) -> bool {
+        let paths = self.spec.volumes.lasting.iter().filter_map(|volume| volume.host_path.as_ref());
+        self.is_of_daemon_set()
+            && paths.flat_map(|own| own.path.split('/')).any(|part| part == "cni")
+    }
+
     /// Returns whether it can write to a claim, or to another volume that outlives it.
     pub fn has_writable_volume(&self) -> bool {
         self.stores().any(|store| !store.read_only)

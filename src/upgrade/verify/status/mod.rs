@@ -15,7 +15,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::components::{self, Component, Support};
-use crate::kubernetes::health::{Baseline, Demands, Survey, Unhealthy};
+use crate::kubernetes::health::{Baseline, Demands, Unhealthy};
 use crate::kubernetes::lease::{Heartbeat, Observer};
 use crate::kubernetes::run_record::{LastRuns, RunRecord};
 use crate::kubernetes::{Api, ApiError, ApiPath, Node, emulation, node};
@@ -186,7 +186,7 @@ impl Status {
             };
             let demands =
                 Demands { stored: Some(stored), ignored: ignored.to_vec(), ..Demands::default() };
-            Ok(demands.compare(&Survey::read(api).await?).still_broken)
+            Ok(demands.compare(&demands.survey(api).await?).still_broken)
         };
 
         if self.run.as_ref().is_none_or(|run| run.is_unresponsive) {

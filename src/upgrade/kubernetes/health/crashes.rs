@@ -1,0 +1,112 @@
+//! Pods that are ready between two crashes. They count as missing until they have stayed up.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+
+use super::objects::WORKLOADS;
+use super::{Pods, Survey, Unhealthy, checks};
+use crate::Pod;
+use crate::pod::Crash;
+use crate::workloads::Kind;
+
+/// Returns the crash of a ready pod, if the change that began at `since` can have caused it. `changed` has the times at which changed
+/// nodes were back in service.
+fn crash_since<'a>(
+    pod: &'a Pod,
+    since: Timestamp,
+    changed: &BTreeMap<String, Timestamp>,
+    now: Timestamp,
+) -> Option<&'a Crash> {
+    let crash = pod.recent_crash(now).filter(|_| pod.is_available())?;
+    let counts = match changed.get(&pod.spec.node_name) {
+        // A new kubelet restarts containers itself.
+        Some(back) => crash.finished >= *back,
+        // A controller exits once when it loses the API, which ends a run that is older than the change.
+        None => crash.started.as_second() >= since.as_second(),
+    };
+    counts.then_some(crash)
+}
+
+impl Survey {
+    /// Counts the pods that have crashed since a time as not ready.
+    pub(super) fn add_crashes(
+        &mut self,
+        pods: &[Pod],
+        since: Timestamp,
+        changed: &BTreeMap<String, Timestamp>,
+        now: Timestamp,
+    ) {
+        let mut crashes = BTreeMap::<_, Vec<_>>::new();
+        for pod in pods {
+            if let Some((workload, crash)) =
+                pod.workload().zip(crash_since(pod, since, changed, now))
+            {
+                crashes.entry(workload).or_default().push(crash);
+            }
+        }
+
+        for workload in self.objects.workloads.iter().filter(|workload| workload.kind != Kind::Job)
+        {
+            let Some(crashes) = crashes.get(&workload.metadata.short_name()) else { continue };
+            let Some((_, group, plural)) =
+                WORKLOADS.iter().find(|(kind, ..)| *kind == workload.kind)
+            else {
+                continue;
+            };
+            let object = checks::object_name(&format!("{plural}.{group}"), &workload.metadata);
+            let unhealthy = &mut self.health.unhealthy;
+
+            let Crash { container, exit_code, .. } = crashes[0];
+            let cause = format!(
+                "container {container} has crashed with exit code {exit_code}, and has not stayed up since"
+            );
+            let ready = (workload.ready_pods() - crashes.len() as i64).max(0);
+            let pods = Some(Pods { ready, wanted: workload.wanted_pods() });
+            match unhealthy.iter_mut().find(|one| one.object == object) {
+                Some(one) => {
+                    (one.reason, one.pods) = (format!("{}, and {cause}", one.reason), pods);
+                }
+                None => unhealthy.push(Unhealthy {
+                    pods,
+                    created: workload.metadata.creation_timestamp,
+                    revisions: checks::revisions([workload]),
+                    is_on_probation: true,
+                    ..Unhealthy::new(object, cause)
+                }),
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// Returns whether a pod counts as crashing at second 1000 of a run that began at 500. Its container ran for a span, and has run since.
+    fn counts(run: std::ops::Range<i64>, node_back: Option<i64>) -> bool {
+        let time = |second| Timestamp::from_second(second).expect("a time");
+        let container = json!({"state": {"running": {"startedAt": time(run.end)}},
+            "lastState": {"terminated": {"startedAt": time(run.start), "finishedAt": time(run.end)}}});
+        let status = json!({"conditions": [{"type": "Ready", "status": "True"}], "containerStatuses": [container]});
+        let pod = Pod::read(&json!({"spec": {"nodeName": "w1"}, "status": status})).expect("a pod");
+
+        let changed = node_back.map(|second| ("w1".to_owned(), time(second))).into_iter().collect();
+        crash_since(&pod, time(500), &changed, time(1000)).is_some()
+    }
+
+    #[test]
+    fn container_has_to_stay_up_twice_as_long_as_it_lasted() {
+        assert!(counts(941..961, None) && !counts(940..960, None));
+        assert!(counts(600..881, None) && !counts(600..880, None), "two minutes at most");
+    }
+
+    #[test]
+    fn only_crashes_that_follow_a_change_count() {
+        assert!(!counts(0..990, None), "a controller has lost the API once");
+        assert!(!counts(900..990, Some(995)), "the new kubelet has restarted it");
+        assert!(counts(0..990, Some(980)), "it has crashed on a changed node");
+    }
+}

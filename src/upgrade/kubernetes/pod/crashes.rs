@@ -1,0 +1,124 @@
+//! The restarts of a pod's containers.
+
+use jiff::{SignedDuration, Timestamp};
+use serde::Deserialize;
+
+use super::Pod;
+
+/// A container is unstable after this many restarts, until it has run for as long as the kubelet needs to forget them.
+const RESTARTS: u32 = 3;
+const STABLE: SignedDuration = SignedDuration::from_mins(10);
+/// Longest time for which a container has to stay up after a crash.
+pub const PROBATION: SignedDuration = SignedDuration::from_mins(2);
+
+/// Facts about the runs of a pod's containers.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(from = "Vec<ContainerStatus>")]
+pub(super) struct Runs {
+    /// End of the last short run of a container that has restarted often.
+    repeated_crash: Option<Timestamp>,
+    last_crash: Option<Box<Crash>>,
+    /// Start of the youngest container that runs.
+    started: Option<Timestamp>,
+}
+
+/// The end of a container's previous run.
+#[derive(Clone, Debug)]
+pub(crate) struct Crash {
+    pub container: String,
+    pub exit_code: i32,
+    pub started: Timestamp,
+    pub finished: Timestamp,
+    /// Start of its present run.
+    restarted: Option<Timestamp>,
+}
+
+impl Crash {
+    pub(crate) fn lasted(&self) -> SignedDuration {
+        self.finished.duration_since(self.started)
+    }
+
+    /// Returns whether the container has since stayed up twice as long as it lasted, or for the whole probation.
+    pub(crate) fn is_overcome(&self, now: Timestamp) -> bool {
+        let needed = PROBATION.min(self.lasted().saturating_mul(2));
+        self.restarted.is_some_and(|restarted| now.duration_since(restarted) >= needed)
+    }
+}
+
+impl From<Vec<ContainerStatus>> for Runs {
+    fn from(containers: Vec<ContainerStatus>) -> Self {
+        let crashes =
+            containers.iter().filter_map(|container| Some((container, container.crash()?)));
+        let repeated = crashes.clone().filter(|(container, crash)| {
+            container.restart_count >= RESTARTS && crash.lasted() < STABLE
+        });
+        Self {
+            repeated_crash: repeated.map(|(_, crash)| crash.finished).max(),
+            last_crash: crashes
+                .map(|(_, crash)| Box::new(crash))
+                .max_by_key(|crash| crash.finished),
+            started: containers
+                .iter()
+                .filter_map(|container| container.state.running.started_at)
+                .max(),
+        }
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct ContainerStatus {
+    name: String,
+    restart_count: u32,
+    state: State,
+    last_state: State,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct State {
+    running: Run,
+    terminated: Run,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Run {
+    reason: String,
+    exit_code: i32,
+    started_at: Option<Timestamp>,
+    finished_at: Option<Timestamp>,
+}
+
+impl ContainerStatus {
+    fn crash(&self) -> Option<Crash> {
+        let Run { reason, exit_code, started_at, finished_at } = &self.last_state.terminated;
+        let crash = Crash {
+            container: self.name.clone(),
+            exit_code: *exit_code,
+            started: (*started_at)?,
+            finished: (*finished_at)?,
+            restarted: self.state.running.started_at,
+        };
+        // A reboot ends containers for an unknown reason.
+        (reason != "Unknown").then_some(crash)
+    }
+}
+
+impl Pod {
+    /// Returns whether one of its containers keeps crashing, even if it runs at this moment.
+    pub fn is_unstable(&self, now: Timestamp) -> bool {
+        let last = self.status.container_statuses.repeated_crash;
+        last.is_some_and(|crash| now.duration_since(crash) < STABLE)
+    }
+
+    /// Returns the last crash of a container that has not stayed up for long enough since.
+    pub(crate) fn recent_crash(&self, now: Timestamp) -> Option<&Crash> {
+        self.status.container_statuses.last_crash.as_deref().filter(|crash| !crash.is_overcome(now))
+    }
+
+    /// Returns the start of its youngest running container.
+    pub fn started(&self) -> Option<Timestamp> {
+        self.status.container_statuses.started
+    }
+}

@@ -1,0 +1,215 @@
+//! The verification with which every procedure ends accepts only evidence that is fresh, stable and exercised.
+
+use std::time::{Duration, Instant};
+
+use jiff::{SignedDuration, Timestamp};
+use serde_json::json;
+
+use crate::cluster::{App, Breakpoint, Cluster, Hold, Hosts, Kind};
+use crate::support::run::Run;
+use crate::support::test::Test;
+use crate::support::versions::{new, old};
+
+const NODES: [&str; 3] = ["cp1", "w1", "w2"];
+const CRASHED: &str = "container main has crashed with exit code 1, and has not stayed up since";
+
+/// Reports that the only pod of an app is ready again after a crash, which has ended a run of this many seconds.
+fn crash(cluster: &Cluster, app: &str, lasted: i64, restarts: u32) {
+    let time =
+        |ago| (Timestamp::now() - SignedDuration::from_secs(ago)).strftime("%FT%TZ").to_string();
+    let container = json!({
+        "name": "main", "image": "app:1", "ready": true, "started": true, "restartCount": restarts,
+        "state": {"running": {"startedAt": time(0)}},
+        "lastState": {"terminated": {"exitCode": 1, "startedAt": time(lasted), "finishedAt": time(0)}},
+    });
+    cluster.patch_status(
+        Kind::POD,
+        &cluster.pod(app).name,
+        json!({"containerStatuses": [container]}),
+    );
+}
+
+fn with(user: &Test, settings: &str) -> Test {
+    user.file("group_vars/all.yml", settings)
+}
+
+/// Runs a maintenance of these workers, and lets something happen while the first is drained.
+fn maintain(user: &Test, workers: &str, meanwhile: impl FnOnce()) -> Run {
+    let drained = Breakpoint::new(user);
+    let mut run = user.maintenance(&drained.task()).args("-v -l").arg(workers).start();
+    drained.wait(&mut run);
+    meanwhile();
+    drained.release();
+    run
+}
+
+#[test]
+fn container_that_is_ready_between_crashes_stops_the_next_node() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("shop"));
+    let nodes = cluster.history(Kind::NODE);
+    let user = with(&cluster.user(), "guard_timeout: 15\nready_timeout: 15");
+
+    let run = maintain(&user, "w1,w2", || {
+        cluster.wait_for_pods("shop", 1);
+        std::thread::sleep(Duration::from_secs(2));
+        crash(&cluster, "shop", 2, 1);
+    });
+    let output = std::thread::scope(|scope| {
+        let end = scope.spawn(|| run.exits_with(2));
+        while !end.is_finished() {
+            crash(&cluster, "shop", 2, 2);
+            std::thread::sleep(Duration::from_millis(300));
+        }
+        end.join().expect("a failed run")
+    });
+
+    output.assert_message(CRASHED);
+    assert_eq!(nodes.cordons().len(), 1);
+}
+
+#[test]
+fn restarts_of_healthy_containers_do_not_stop_a_run() {
+    let cluster = Cluster::start();
+    for app in ["controller", "flaky"] {
+        cluster.deploy(App::new(app).pinned_to("w2"));
+    }
+    cluster.deploy(App::new("client"));
+    crash(&cluster, "flaky", 100, 1);
+    let user = with(&cluster.user(), "ready_timeout: 5");
+
+    let run = maintain(&user, "w1", || {
+        cluster.wait_for_pods("client", 1);
+        std::thread::sleep(Duration::from_secs(8));
+        // The first has lost the API, the second crashes as it did before, and the database of the third is back now.
+        crash(&cluster, "controller", 86_400, 1);
+        cluster.hold("flaky", Hold::Unready);
+        crash(&cluster, "client", 8, 2);
+    });
+
+    let output = run.exits_with(0);
+    output.assert_message(&format!("default/deployments.apps/client: {CRASHED}"));
+    output.assert_no_message("deployments.apps/controller");
+}
+
+#[test]
+fn last_look_waits_for_a_moved_pod_to_fail() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("shop"));
+    let user = with(&cluster.user(), "ready_timeout: 3\nverify_settle: 20");
+
+    let began = Instant::now();
+    let mut run = user.maintenance("- ping:").args("-v -l w1").start();
+    run.wait_for_message("waiting until the last pod has run for 20 seconds");
+    cluster.hold("shop", Hold::Unready);
+
+    run.exits_with(2).assert_message("default/deployments.apps/shop");
+    assert!(began.elapsed() >= Duration::from_secs(20));
+}
+
+#[test]
+fn job_may_leave_its_service_behind_if_it_succeeds() {
+    let cluster = Cluster::start();
+    for (name, end, code) in [("report", Hold::Finished, 0), ("import", Hold::Failed, 2)] {
+        let job = App::new(name).with_service().pinned_to("w2");
+        let mut pod = job.clone().with_spec(json!({"restartPolicy": "Never"})).template();
+        (pod["apiVersion"], pod["kind"]) = (json!("v1"), json!("Pod"));
+        pod["metadata"]["name"] = json!(name);
+        cluster.apply(&pod);
+        cluster.apply(&job.objects()[1]);
+        cluster.wait_for_endpoints(name, 1);
+
+        let run = maintain(&with(&cluster.user(), "ready_timeout: 3"), "w1", || {
+            cluster.hold(name, end);
+            cluster.wait_for_endpoints(name, 0);
+        });
+
+        run.exits_with(code).assert_message(&format!("default/services/{name}"));
+    }
+}
+
+#[test]
+fn network_that_worked_before_has_to_work_at_the_end() {
+    let (cluster, hosts) = Cluster::with_hosts(&NODES);
+    // cp1 never reaches a Service. w1 loses them long after its own test.
+    hosts.cut_services(|name, all| {
+        name == "cp1" || name == "w1" && all.values().all(|host| new().ends_with(&host.kubelet))
+    });
+    hosts.enable_dns();
+    let user = with(&hosts.user(&cluster), "ready_timeout: 5");
+
+    let output = user.upgrade().code(2).run();
+    output.assert_message("_cluster/nodes/w1");
+    output.assert_message("lookups fail (no answer)");
+    output.assert_no_message("_cluster/nodes/cp1");
+    user.arg("verify").code(2).run().assert_message("_cluster/nodes/w1");
+
+    hosts.cut_services(|name, _| name == "cp1");
+    hosts.lose_packet("w1");
+    user.arg("verify").run();
+}
+
+#[test]
+fn summary_counts_the_lookups_of_the_hosts() {
+    let (cluster, hosts) = Cluster::with_hosts(&NODES);
+    hosts.enable_dns();
+    let user = hosts.user(&cluster);
+
+    user.maintenance("- ping:").args("-l w1").run().assert_message("DNS 0 of ");
+
+    let mut run = user.maintenance("- pause: {seconds: 3}").args("-v -l w1,w2").start();
+    run.wait_for_message("drained node w1");
+    hosts.cut_services(|name, _| name == "w2");
+    run.wait_for_message("waiting for the network and the kubelet of w2");
+    hosts.cut_services(|_, _| false);
+
+    let output = run.exits_with(0);
+    output.assert_no_message("DNS 0 of ");
+    output.assert_message("lookups failed, from w1, w2 w2: ");
+}
+
+/// Upgrades a cluster, and lets it have a node without a kubelet, as a snapshot has one that was removed since.
+fn upgrade_and_add_ghost() -> (Cluster, Hosts, Test) {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
+    let user = hosts.user(&cluster);
+    user.upgrade().run();
+    cluster.register_node("gone", "127.0.1.99");
+    let restore = user.args("rollback --yes -v -e rollback_case=C -e ready_timeout=5");
+    (cluster, hosts, restore)
+}
+
+#[test]
+fn pods_of_a_silent_node_do_not_count_after_a_restore() {
+    let (cluster, _hosts, restore) = upgrade_and_add_ghost();
+    cluster.deploy(App::new("shop").pinned_to("gone"));
+
+    let mut run = restore.start();
+    run.wait_for_message("waiting for a report of the kubelet on gone");
+    cluster.kill("gone", "shop");
+    cluster.wait_for(Kind::DEPLOYMENT, "shop", |shop| shop["status"]["readyReplicas"].is_null());
+
+    let output = run.exits_with(2);
+    output.assert_message("default/deployments.apps/shop");
+    output.assert_message("if the machine is gone, run kubectl delete node gone");
+}
+
+#[test]
+fn restore_restarts_kube_proxy_and_only_warns_of_an_empty_silent_node() {
+    let (cluster, hosts, restore) = upgrade_and_add_ghost();
+    cluster.deploy_kube_proxy(2);
+    let state = || {
+        let pods = cluster.pods("kube-proxy").into_iter().filter(|pod| pod.node != "gone");
+        pods.map(|pod| pod.uid).collect::<Vec<_>>()
+    };
+    let template = || cluster.get(Kind::DAEMON_SET, "kube-system/kube-proxy")["spec"].take();
+
+    let mut run = restore.start();
+    run.wait_for_message("waiting for a report of the kubelet on gone");
+    let before = (state(), template());
+    cluster.set_ready("gone", false);
+
+    run.exits_with(0).assert_message("its kubelet does not report");
+    assert!(state().len() == 1 && state() != before.0);
+    assert_eq!(template(), before.1);
+    hosts.assert_version(old());
+}
