@@ -51,3 +51,4 @@ mod systems;
 mod trial;
 mod tutorial;
 mod two_steps;
+mod verification;
