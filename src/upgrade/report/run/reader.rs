@@ -15,6 +15,7 @@ use crate::events::Status;
 use crate::events::UNHEALTHY;
 use crate::journal::{self, History, Interruption, Key, NotedFailure, Record, Start, State};
 use crate::kubernetes::availability::Observation;
+use crate::kubernetes::run_result::End;
 use crate::upgrade::report::cause::Cause;
 use crate::upgrade::report::earlier;
 use kup_host::module_utils::{Milestone, Part, Topic};
@@ -476,7 +477,11 @@ impl Reader {
         self.report.ended = to_seconds(&ended);
         let mut failures = self.last_failures();
         if let Some(message) = self.error.take().filter(|_| failures.is_empty()) {
-            let (task, host) = (self.play.clone(), "*".to_owned());
+            // Only the verification at the end fails a run with its own words as the cause.
+            let cause = End::Failed(message.lines().next().unwrap_or_default().to_owned());
+            let is_last = self.report.outcome.as_ref().is_some_and(|result| result.end == cause);
+            let task = if is_last { "Verify the cluster".to_owned() } else { self.play.clone() };
+            let host = "*".to_owned();
             failures.push(self.noted_failure(NotedFailure { task, host, message }, now));
         }
         if self.report.is_stopped {
