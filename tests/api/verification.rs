@@ -13,20 +13,20 @@ use crate::support::versions::{new, old};
 const NODES: [&str; 3] = ["cp1", "w1", "w2"];
 const CRASHED: &str = "container main has crashed with exit code 1, and has not stayed up since";
 
-/// Reports that the only pod of an app is ready again after a crash, which has ended a run of this many seconds.
+/// Reports that the only pod of an app has crashed after this many seconds. If it is ready, it runs again.
 fn crash(cluster: &Cluster, app: &str, lasted: i64, restarts: u32) {
     let time =
         |ago| (Timestamp::now() - SignedDuration::from_secs(ago)).strftime("%FT%TZ").to_string();
+    let pod = cluster.pod(app);
+    let state = match pod.is_ready {
+        true => json!({"running": {"startedAt": time(0)}}),
+        false => json!({"waiting": {"reason": "CrashLoopBackOff"}}),
+    };
     let container = json!({
-        "name": "main", "image": "app:1", "ready": true, "started": true, "restartCount": restarts,
-        "state": {"running": {"startedAt": time(0)}},
+        "name": "main", "image": "app:1", "ready": pod.is_ready, "restartCount": restarts, "state": state,
         "lastState": {"terminated": {"exitCode": 1, "startedAt": time(lasted), "finishedAt": time(0)}},
     });
-    cluster.patch_status(
-        Kind::POD,
-        &cluster.pod(app).name,
-        json!({"containerStatuses": [container]}),
-    );
+    cluster.patch_status(Kind::POD, &pod.name, json!({"containerStatuses": [container]}));
 }
 
 fn with(user: &Test, settings: &str) -> Test {
@@ -102,8 +102,12 @@ fn last_look_waits_for_a_moved_pod_to_fail() {
     let mut run = user.maintenance("- ping:").args("-v -l w1").start();
     run.wait_for_message("waiting until the last pod has run for 20 seconds");
     cluster.hold("shop", Hold::Unready);
+    cluster.wait_for(Kind::DEPLOYMENT, "shop", |shop| shop["status"]["readyReplicas"].is_null());
+    crash(&cluster, "shop", 0, 1);
 
-    run.exits_with(2).assert_message("default/deployments.apps/shop");
+    let output = run.exits_with(2);
+    output.assert_message("failed Verify the cluster: ");
+    output.assert_message("shop: 0 of 1 pods are ready, and container main has crashed");
     assert!(began.elapsed() >= Duration::from_secs(20));
 }
 

@@ -10,7 +10,7 @@ use crate::Pod;
 use crate::pod::Crash;
 use crate::workloads::Kind;
 
-/// Returns the crash of a ready pod, if the change that began at `since` can have caused it. `changed` has the times at which changed
+/// Returns the crash of a pod, if the change that began at `since` can have caused it. `changed` has the times at which changed
 /// nodes were back in service.
 fn crash_since<'a>(
     pod: &'a Pod,
@@ -18,7 +18,7 @@ fn crash_since<'a>(
     changed: &BTreeMap<String, Timestamp>,
     now: Timestamp,
 ) -> Option<&'a Crash> {
-    let crash = pod.recent_crash(now).filter(|_| pod.is_available())?;
+    let crash = pod.recent_crash(now)?;
     let counts = match changed.get(&pod.spec.node_name) {
         // A new kubelet restarts containers itself.
         Some(back) => crash.finished >= *back,
@@ -29,7 +29,7 @@ fn crash_since<'a>(
 }
 
 impl Survey {
-    /// Counts the pods that have crashed since a time as not ready.
+    /// Counts the pods that have crashed since a time as not ready, and names the crash as the reason.
     pub(super) fn add_crashes(
         &mut self,
         pods: &[Pod],
@@ -37,18 +37,21 @@ impl Survey {
         changed: &BTreeMap<String, Timestamp>,
         now: Timestamp,
     ) {
-        let mut crashes = BTreeMap::<_, Vec<_>>::new();
+        // For each workload, one crash and the number of pods that are ready in spite of theirs.
+        let mut crashes = BTreeMap::new();
         for pod in pods {
             if let Some((workload, crash)) =
                 pod.workload().zip(crash_since(pod, since, changed, now))
             {
-                crashes.entry(workload).or_default().push(crash);
+                crashes.entry(workload).or_insert((crash, 0)).1 += i64::from(pod.is_available());
             }
         }
 
         for workload in self.objects.workloads.iter().filter(|workload| workload.kind != Kind::Job)
         {
-            let Some(crashes) = crashes.get(&workload.metadata.short_name()) else { continue };
+            let Some(&(crash, seem_ready)) = crashes.get(&workload.metadata.short_name()) else {
+                continue;
+            };
             let Some((_, group, plural)) =
                 WORKLOADS.iter().find(|(kind, ..)| *kind == workload.kind)
             else {
@@ -57,16 +60,18 @@ impl Survey {
             let object = checks::object_name(&format!("{plural}.{group}"), &workload.metadata);
             let unhealthy = &mut self.health.unhealthy;
 
-            let Crash { container, exit_code, .. } = crashes[0];
+            let Crash { container, exit_code, .. } = crash;
             let cause = format!(
                 "container {container} has crashed with exit code {exit_code}, and has not stayed up since"
             );
-            let ready = (workload.ready_pods() - crashes.len() as i64).max(0);
-            let pods = Some(Pods { ready, wanted: workload.wanted_pods() });
+            let ready = (workload.ready_pods() - seem_ready).max(0);
+            let pods = (seem_ready > 0).then(|| Pods { ready, wanted: workload.wanted_pods() });
             match unhealthy.iter_mut().find(|one| one.object == object) {
                 Some(one) => {
-                    (one.reason, one.pods) = (format!("{}, and {cause}", one.reason), pods);
+                    one.reason = format!("{}, and {cause}", one.reason);
+                    one.pods = pods.or(one.pods);
                 }
+                None if seem_ready == 0 => {}
                 None => unhealthy.push(Unhealthy {
                     pods,
                     created: workload.metadata.creation_timestamp,
