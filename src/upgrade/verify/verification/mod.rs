@@ -82,9 +82,9 @@ impl Verification<'_> {
         };
         let pods = pod::all_briefly(self.api).await?;
         let of_workloads = pods.iter().filter(|pod| pod.is_long_lived());
-        let Some(last) =
-            of_workloads.filter_map(pod::Pod::started).max().filter(|last| *last >= since)
-        else {
+        let last = of_workloads.filter_map(pod::Pod::started).max();
+        // The times of containers have no fractions of a second.
+        let Some(last) = last.filter(|last| last.as_second() >= since.as_second()) else {
             return Ok(());
         };
 
