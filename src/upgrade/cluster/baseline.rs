@@ -47,6 +47,8 @@ pub(crate) struct Memory {
     pub changed: BTreeMap<String, Timestamp>,
     /// The lookups, connections and kubelets that worked before a restore of etcd.
     pub reach_before_restore: Reach,
+    /// The nodes at that time, and whether each was Ready. None if the API was down.
+    pub nodes_before_restore: Option<BTreeMap<String, bool>>,
 }
 
 impl RunBaseline {

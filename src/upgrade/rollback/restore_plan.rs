@@ -11,7 +11,7 @@ use crate::actions::{
 };
 use crate::upgrade::cluster;
 use crate::upgrade::cluster::diagnosis::{Diagnosis, Fault};
-use crate::upgrade::cluster::{ClusterContext, reach};
+use crate::upgrade::cluster::reach;
 use crate::upgrade::inventory::CONTROL_PLANES;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
@@ -93,8 +93,7 @@ impl Action for RestorePlan {
             )));
         }
         if !context.check && cluster::is_up(context, &context.access).await.is_ok() {
-            let reach = reach::measure(&context.session, &cluster::api(context).await?).await;
-            context.clusters().baseline.memory().reach_before_restore = reach;
+            reach::remember_before_restore(&context.session, &cluster::api(context).await?).await;
         }
         output::proving(members)
     }

@@ -86,7 +86,7 @@ fn worker_that_was_replaced_before_a_restore_is_reported() {
         user.args("etcd restore --yes").arg(&lab.list_backups()[0]).arg("-i").arg(&inventory);
     let Some(output) = failure(&lab, &restore) else { return };
 
-    assert_has(&output, &["kubectl delete node w1"]);
+    assert_has(&output, &["kubectl delete node w1", "w2: it is newer than the snapshot"]);
 }
 
 /// Removes the node w1, and lets its host join as w2.

@@ -37,7 +37,7 @@ impl Verification<'_> {
         (self.progress)("verifying the cluster".to_owned());
         // The kubelets renew their Leases during the other waits.
         let leases = Leases::read(self.api).await?;
-        let (survey, comparison) = self.health().await?;
+        let (survey, comparison) = self.health(self.options).await?;
         if !self.passes(&comparison) {
             return Ok((survey, comparison));
         }
@@ -49,11 +49,17 @@ impl Verification<'_> {
         let mut nodes = if self.exercises { exercise::run(self).await? } else { Vec::new() };
         nodes.extend(silent.iter().filter(|node| node.is_demanded).map(Silent::to_unhealthy));
         nodes.retain(|node| !self.demands.ignores(node));
+        let mut options = self.options;
         if nodes.is_empty() {
             self.let_pods_settle().await?;
+        } else {
+            // The run fails anyway, and the pods of those nodes would take minutes to move.
+            options.timeout = Duration::ZERO;
         }
 
-        let (survey, mut comparison) = self.health().await?;
+        let (survey, mut comparison) = self.health(options).await?;
+        let lost = freshness::lost(self, &survey.nodes).into_iter();
+        nodes.extend(lost.filter(|node| !self.demands.ignores(node)));
         // Other silent nodes matter only as the cause of missing pods.
         let others = silent.iter().filter(|node| !node.is_demanded).map(Silent::to_unhealthy);
         if self.passes(&comparison) {
@@ -65,8 +71,8 @@ impl Verification<'_> {
         Ok((survey, comparison))
     }
 
-    async fn health(&self) -> Result<(Survey, Comparison), ApiError> {
-        Box::pin(recovery::wait(self.api, self.demands, self.options, self.progress)).await
+    async fn health(&self, options: recovery::Options) -> Result<(Survey, Comparison), ApiError> {
+        Box::pin(recovery::wait(self.api, self.demands, options, self.progress)).await
     }
 
     fn passes(&self, comparison: &Comparison) -> bool {
