@@ -48,18 +48,18 @@ fn container_that_is_ready_between_crashes_stops_the_next_node() {
     let cluster = Cluster::start();
     cluster.deploy(App::new("shop"));
     let nodes = cluster.history(Kind::NODE);
-    let user = with(&cluster.user(), "guard_timeout: 15\nready_timeout: 15");
+    let user = with(&cluster.user(), "ready_timeout: 20");
 
     let run = maintain(&user, "w1,w2", || {
         cluster.wait_for_pods("shop", 1);
-        std::thread::sleep(Duration::from_secs(2));
-        crash(&cluster, "shop", 2, 1);
+        std::thread::sleep(Duration::from_secs(10));
+        crash(&cluster, "shop", 10, 1);
     });
     let output = std::thread::scope(|scope| {
         let end = scope.spawn(|| run.exits_with(2));
         while !end.is_finished() {
-            crash(&cluster, "shop", 2, 2);
-            std::thread::sleep(Duration::from_millis(300));
+            crash(&cluster, "shop", 10, 2);
+            std::thread::sleep(Duration::from_secs(1));
         }
         end.join().expect("a failed run")
     });
@@ -76,15 +76,15 @@ fn restarts_of_healthy_containers_do_not_stop_a_run() {
     }
     cluster.deploy(App::new("client"));
     crash(&cluster, "flaky", 100, 1);
-    let user = with(&cluster.user(), "ready_timeout: 5");
+    let user = with(&cluster.user(), "ready_timeout: 20");
 
     let run = maintain(&user, "w1", || {
         cluster.wait_for_pods("client", 1);
-        std::thread::sleep(Duration::from_secs(8));
+        std::thread::sleep(Duration::from_secs(15));
         // The first has lost the API, the second crashes as it did before, and the database of the third is back now.
         crash(&cluster, "controller", 86_400, 1);
         cluster.hold("flaky", Hold::Unready);
-        crash(&cluster, "client", 8, 2);
+        crash(&cluster, "client", 15, 2);
     });
 
     let output = run.exits_with(0);
@@ -96,11 +96,11 @@ fn restarts_of_healthy_containers_do_not_stop_a_run() {
 fn last_look_waits_for_a_moved_pod_to_fail() {
     let cluster = Cluster::start();
     cluster.deploy(App::new("shop"));
-    let user = with(&cluster.user(), "ready_timeout: 3\nverify_settle: 20");
+    let user = with(&cluster.user(), "ready_timeout: 20\nverify_settle: 30");
 
     let began = Instant::now();
     let mut run = user.maintenance("- ping:").args("-v -l w1").start();
-    run.wait_for_message("waiting until the last pod has run for 20 seconds");
+    run.wait_for_message("waiting until the last pod has run for 30 seconds");
     cluster.hold("shop", Hold::Unready);
     cluster.wait_for(Kind::DEPLOYMENT, "shop", |shop| shop["status"]["readyReplicas"].is_null());
     crash(&cluster, "shop", 0, 1);
@@ -108,7 +108,7 @@ fn last_look_waits_for_a_moved_pod_to_fail() {
     let output = run.exits_with(2);
     output.assert_message("failed Verify the cluster: ");
     output.assert_message("shop: 0 of 1 pods are ready, and container main has crashed");
-    assert!(began.elapsed() >= Duration::from_secs(20));
+    assert!(began.elapsed() >= Duration::from_secs(30));
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn job_may_leave_its_service_behind_if_it_succeeds() {
         cluster.apply(&job.objects()[1]);
         cluster.wait_for_endpoints(name, 1);
 
-        let run = maintain(&with(&cluster.user(), "ready_timeout: 3"), "w1", || {
+        let run = maintain(&with(&cluster.user(), "ready_timeout: 20"), "w1", || {
             cluster.hold(name, end);
             cluster.wait_for_endpoints(name, 0);
         });
@@ -140,7 +140,7 @@ fn network_that_worked_before_has_to_work_at_the_end() {
         name == "cp1" || name == "w1" && all.values().all(|host| new().ends_with(&host.kubelet))
     });
     hosts.enable_dns();
-    let user = with(&hosts.user(&cluster), "ready_timeout: 5");
+    let user = with(&hosts.user(&cluster), "ready_timeout: 20");
 
     let output = user.upgrade().code(2).run();
     output.assert_message("_cluster/nodes/w1");
@@ -158,10 +158,11 @@ fn summary_counts_the_lookups_of_the_hosts() {
     let (cluster, hosts) = Cluster::with_hosts(&NODES);
     hosts.enable_dns();
     let user = hosts.user(&cluster);
+    let maintenance = user.maintenance("- pause: {seconds: 8}");
 
-    user.maintenance("- ping:").args("-l w1").run().assert_message("DNS 0 of ");
+    maintenance.args("-l w1").run().assert_message("DNS 0 of ");
 
-    let mut run = user.maintenance("- pause: {seconds: 3}").args("-v -l w1,w2").start();
+    let mut run = maintenance.args("-v -l w1,w2").start();
     run.wait_for_message("drained node w1");
     hosts.cut_services(|name, _| name == "w2");
     run.wait_for_message("waiting for the network and the kubelet of w2");
@@ -178,7 +179,7 @@ fn upgrade_and_add_ghost() -> (Cluster, Hosts, Test) {
     let user = hosts.user(&cluster);
     user.upgrade().run();
     cluster.register_node("gone", "127.0.1.99");
-    let restore = user.args("rollback --yes -v -e rollback_case=C -e ready_timeout=5");
+    let restore = user.args("rollback --yes -v -e rollback_case=C -e ready_timeout=20");
     (cluster, hosts, restore)
 }
 
@@ -189,8 +190,9 @@ fn pods_of_a_silent_node_do_not_count_after_a_restore() {
 
     let mut run = restore.start();
     run.wait_for_message("waiting for a report of the kubelet on gone");
-    cluster.kill("gone", "shop");
+    cluster.hold("shop", Hold::Unready);
     cluster.wait_for(Kind::DEPLOYMENT, "shop", |shop| shop["status"]["readyReplicas"].is_null());
+    cluster.set_ready("gone", false);
 
     let output = run.exits_with(2);
     output.assert_message("default/deployments.apps/shop");

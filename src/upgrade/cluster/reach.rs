@@ -15,7 +15,7 @@ use kup_node::node_probe::{NodeProbe, Streak};
 /// Number of nodes that stand for a large cluster.
 const SAMPLE: usize = 20;
 /// Time for a measurement, which must not hold up a repair.
-const MEASUREMENT: Duration = Duration::from_secs(10);
+const MEASUREMENT: Duration = Duration::from_secs(20);
 
 /// The results for one node. They have no entry for a target that was not tried.
 pub(crate) type Results = BTreeMap<Target, Streak>;
