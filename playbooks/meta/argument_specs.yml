@@ -404,7 +404,7 @@ argument_specs:
         default: room
         feeds: [precheck.order, drain_plan.order]
         description: >-
-          Order of the workers: those with the most free room first, so that fewer pods move twice, or that of the inventory. With
+          `room` starts with the workers that have the most free capacity, so that fewer pods move twice. `inventory` keeps their order. With
           `room`, a worker with [a known primary](drains.md#the-majority-of-a-statefulset) follows its peers, also in a maintenance.
       worker_canary:
         type: str
