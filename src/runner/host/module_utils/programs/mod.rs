@@ -4,6 +4,7 @@
 //! The programs of a version are stored in `DIRECTORY/VERSION/programs`, next to the host's saved state of the version:
 //! those that were downloaded for an upgrade, and those that it replaces.
 
+pub mod download;
 mod reported;
 mod source;
 #[cfg(test)]
