@@ -25,7 +25,11 @@
           include_tasks: kubeadm/containerd-package.yml
           vars:
             kup_download_only: true
-          when: kup.node.needs_containerd
+          when: kup.node.needs_containerd and not kup.node.work.uses_containerd_archive
+
+        - name: Download containerd from its archive
+          containerd_archive: {state: downloaded, version: "{{ containerd_version }}"}
+          when: kup.node.needs_containerd and kup.node.work.uses_containerd_archive
 
         - import_tasks: tasks/download-updates.yml
 

@@ -12,7 +12,7 @@
 - name: Check that containerd comes from a package
   assert:
     that: kup_containerd_package | length > 0
-    fail_msg: "cannot upgrade containerd: no package has installed it; upgrade it by hand, without containerd_version"
+    fail_msg: "cannot upgrade containerd: no package has installed it; set containerd_programs"
     quiet: true
 
 - name: "{{ 'Download' if kup_download_only else 'Install' }} containerd {{ containerd_version }}"

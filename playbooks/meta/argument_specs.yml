@@ -101,6 +101,35 @@ argument_specs:
         description: >-
           Version of containerd that each node gets while it is drained, such as `2.1.4`, or `2.1` for its newest patch
           version. Empty: containerd is not changed, nor is a later one. A rollback keeps the new version.
+      containerd_programs:
+        type: dict
+        default: {}
+        feeds: [host_work.containerd_programs, containerd_archive.source]
+        description: >-
+          Source of `containerd_version` for hosts on which no package owns containerd. Without it, the precheck refuses to
+          replace their containerd.
+        options:
+          url:
+            type: str
+            placeholders: {version: false, arch: false}
+            description: >-
+              URL of the release archive, with `{version}` and `{arch}`. Required.
+          checksums:
+            type: dict
+            elements: str
+            description: >-
+              SHA-256 checksums by name, version and architecture, such as `{containerd-2.1.4-amd64: 3f2a…, runc-1.3.6-amd64:
+              9c1e…}`. Default: the published ones, from the archive's URL with the suffix `.sha256sum` and from
+              `runc.sha256sum` next to runc.
+          runc_version:
+            type: str
+            description: >-
+              Version of runc that replaces an older one. Default: the version that containerd is tested with, if the host's
+              runc is too old for it.
+          runc_url:
+            type: str
+            placeholders: {version: false, arch: false}
+            description: "URL of runc, with `{version}` and `{arch}`. Default: its release on GitHub."
 
   run:
     short_description: Start, time and notifications
@@ -516,6 +545,8 @@ argument_specs:
         default: 300
         feeds:
           - api_ready.timeout
+          - containerd_archive.timeout
+          - etcd_archive.timeout
           - network_plugin.timeout
           - kubeadm.ready_timeout
           - node_ready.timeout

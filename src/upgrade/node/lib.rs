@@ -3,11 +3,13 @@
 pub mod agent;
 mod apt_hold;
 pub mod archive;
+mod binaries;
 pub mod boot_host;
 pub mod certificate;
 pub mod changes;
 pub mod cluster_configuration;
 pub mod cluster_lock;
+pub mod containerd_archive;
 pub mod containerd_change;
 pub mod deletion;
 pub mod directory_probe;
@@ -90,6 +92,7 @@ static MODULES: &[Spec<OnHost>] = &[
     spec::<boot_host::BootHost>(),
     spec::<changes::objects::ChangesHost>(),
     spec::<cluster_lock::ClusterLock>(),
+    spec::<containerd_archive::ContainerdArchive>(),
     spec::<containerd_change::ContainerdChange>(),
     spec::<directory_probe::DirectoryProbe>(),
     spec::<edits_host::EditsHost>(),

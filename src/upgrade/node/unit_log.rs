@@ -73,6 +73,23 @@ pub(crate) fn start_error(component: &str, since: SystemTime) -> Option<String> 
     pod_error(&log, component)
 }
 
+/// Returns the last line of a unit's new process before its exit, or else the reason why containerd has no plugin for the kubelet.
+pub(crate) fn last_words(unit: &str, since: SystemTime) -> Option<String> {
+    last_words_in(&read(unit, since), unit)
+}
+
+fn last_words_in(log: &str, unit: &str) -> Option<String> {
+    // The previous process has logged its shutdown before.
+    let log = log.split_once("\nStopped ").map_or(log, |(_, later)| later);
+    let Some((before, _)) = log.split_once(&format!("{unit}.service: Main process exited")) else {
+        let is_failure =
+            |line: &&str| line.contains("failed to load plugin") && line.contains("cri");
+        return log.lines().find(is_failure).map(shorten);
+    };
+    let own = before.lines().skip(1).filter(|line| !line.starts_with("Start"));
+    own.clone().find(|line| line.starts_with("panic: ")).or(own.last()).map(shorten)
+}
+
 /// Returns the kubelet's recent errors about the mirror pods of these components, by component.
 pub(crate) fn mirror_errors<'a>(components: &[&'a str]) -> BTreeMap<&'a str, String> {
     if components.is_empty() {

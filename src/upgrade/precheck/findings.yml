@@ -490,14 +490,15 @@ setting-removed:
     of containerd manually.
 
 runtime-unsupported:
-  severity: error; warning for CRI-O, and for containerd 1.6 or later
+  severity: error; warning for CRI-O, for runc, and for containerd 1.6 or later
   seen: >-
     The target does not support the node's container runtime: Docker without cri-dockerd from 1.24 on, containerd before
-    1.6 from 1.26 on, containerd before 2.2 from 1.36 on, or CRI-O of another minor version than the target.
+    1.6 from 1.26 on, containerd before 2.2 from 1.36 on, or CRI-O of another minor version than the target. The finding
+    also reports a runc that stays older than the one that the new containerd is tested with.
   why: The new kubelet may not start with this runtime. Other minor versions of CRI-O usually work.
   fix: >-
-    Upgrade or migrate the container runtime. Set `containerd_version` to upgrade containerd in the same run; for
-    Docker, install cri-dockerd or migrate to containerd.
+    Upgrade or migrate the container runtime. Set `containerd_version` to upgrade containerd in the same run, and
+    also `containerd_programs` if it is not from a package. For Docker, install cri-dockerd or migrate to containerd.
 
 runtime-step-unsupported:
   severity: warning
@@ -512,11 +513,12 @@ runtime-step-unsupported:
 runtime-kept:
   severity: warning; error if containerd is not from a package
   seen: >-
-    `containerd_version` is set, but a node already has a later version, or its containerd is not from a package.
+    `containerd_version` is set, but a node already has a later version. Or its containerd is not from a package, and
+    `containerd_programs` is missing or cannot be used.
   why: The upgrade does not install the requested version on that node.
   fix: >-
-    Leave containerd alone with `-e containerd_version=`. If the node has a later version, you can also raise the
-    setting.
+    Name the release archive in `containerd_programs`, or leave containerd alone with `-e containerd_version=`. If the
+    node has a later version, you can also raise the setting.
 
 runtime-major-version:
   severity: warning
@@ -525,7 +527,9 @@ runtime-major-version:
   why: >-
     A rollback does not restore the old version. The configuration of containerd and the containers' limit of open files
     are kept.
-  fix: Read the release notes of the new version. To keep the old one, add `containerd*` to `maintenance_exclude`.
+  fix: >-
+    Read the release notes of the new version. To keep the old one, empty `containerd_version`, and add `containerd*` to
+    `maintenance_exclude`.
 
 runtime-breaks-mirrors:
   severity: error

@@ -15,6 +15,7 @@ use crate::upgrade::plan::containerd;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::{SchemaOf, glob, schema_of};
 use kup_host::version::Version;
+use kup_node::containerd_archive::{ContainerdArchive, RuncVersions, Source};
 use kup_node::containerd_change::ContainerdChange;
 use kup_node::host_updates::{CONTAINERD, HostUpdates, Updates};
 
@@ -44,6 +45,9 @@ pub(crate) struct PlanHostWork {
     /// Version of containerd that the upgrade installs. Default: none.
     #[serde(default)]
     containerd_version: Text,
+    /// Source of that version for a host on which no package owns containerd. Default: none.
+    #[serde(default)]
+    containerd_programs: Source,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
@@ -94,6 +98,10 @@ pub(crate) struct HostWork {
     pub excluded: BTreeMap<String, Vec<String>>,
     /// Whether containerd gets another version.
     pub changes_containerd: bool,
+    /// Whether `containerd_version` comes from `containerd_programs`.
+    pub uses_containerd_archive: bool,
+    /// Old and new version of the runc that comes with it, such as `1.1.12 to 1.3.6`.
+    pub runc_step: Option<String>,
     /// Bytes that the updates download.
     pub download_size: u64,
     /// ID of the host's boot, if kup-play runs on this host and therefore leaves a reboot to you.
@@ -159,14 +167,15 @@ impl PlanHostWork {
         if let Some(new) = chosen.and_then(containerd::wanted).or(offered) {
             let usage = context.call(host, ContainerdChange::describe()).await?;
             let old = usage.version.as_deref().and_then(Version::parse);
+            let unpackaged = chosen.filter(|_| usage.is_unpackaged);
+            work.uses_containerd_archive =
+                unpackaged.is_some() && !self.containerd_programs.is_empty();
             if let Some(old) = old.filter(|old| chosen.is_none() || *old < new) {
-                work.findings.extend(
-                    chosen.filter(|_| usage.is_unpackaged).map(|text| unpackaged(host, text)),
-                );
-                // `2.1` stands for the newest patch version.
-                let is_exact = chosen.is_none_or(|text| Version::parse(text).is_some());
+                if let Some(version) = unpackaged {
+                    self.plan_archive(context, version, &mut work).await?;
+                }
                 work.changes_containerd = old != new;
-                work.findings.extend(runtime::change(host, &usage, old, new, is_exact));
+                work.findings.extend(runtime::change(host, &usage, old, new, chosen));
                 work.findings
                     .extend(offered.iter().flat_map(|_| runtime::update(host, &usage, old, new)));
                 contents.extend(offered.map(|_| format!("containerd {old} to {new}")));
@@ -199,6 +208,34 @@ impl PlanHostWork {
         ];
         work.summary = steps.into_iter().flatten().collect::<Vec<_>>().join(", ");
         Ok(work)
+    }
+
+    /// Checks that a host without a package of containerd can get a version.
+    async fn plan_archive(
+        &self,
+        context: &Context,
+        version: &str,
+        work: &mut HostWork,
+    ) -> Result<(), Error> {
+        let host = &context.host;
+        if self.containerd_programs.is_empty() {
+            work.findings.push(unpackaged(host, version));
+            return Ok(());
+        }
+
+        let call = ContainerdArchive::describe(version, self.containerd_programs.clone());
+        match context.call(host, call).await {
+            Ok(runc) => {
+                work.findings.extend(outdated_runc(host, version, &runc));
+                work.runc_step = runc.old.zip(runc.new).map(|(old, new)| format!("{old} to {new}"));
+            }
+            Err(Error::Failed(failure)) => {
+                let fix = failure.hint().unwrap_or_else(|| "correct containerd_programs, or leave containerd alone: -e containerd_version=".to_owned());
+                work.findings.push(Finding::error(Id::RuntimeKept, host, &failure.msg).fix(fix));
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(())
     }
 
     /// Decides about the reboot of a host, and adds the findings about it. `may_change` if the drain can make one necessary.
@@ -249,7 +286,17 @@ impl PlanHostWork {
 fn unpackaged(host: &str, version: &str) -> Finding {
     let evidence =
         format!("cannot install containerd {version}: the host's containerd is not from a package");
-    Finding::error(Id::RuntimeKept, host, evidence).fix("leave it alone: -e containerd_version=")
+    let fix = "name its release archive in containerd_programs, or leave it alone: -e containerd_version=";
+    Finding::error(Id::RuntimeKept, host, evidence).fix(fix)
+}
+
+fn outdated_runc(host: &str, containerd: &str, runc: &RuncVersions) -> Option<Finding> {
+    let (own, needed) = (runc.new.as_ref().or(runc.old.as_ref())?, runc.lacking.as_ref()?);
+    let evidence = format!(
+        "containerd {containerd} is tested with runc {needed} or later, but runs with {own}"
+    );
+    let fix = "upgrade the package of runc; without one, raise runc_version in containerd_programs";
+    Some(Finding::warning(Id::RuntimeUnsupported, host, evidence).fix(fix))
 }
 
 /// Returns the finding for a reboot of the task's host, on which this program runs.
@@ -309,7 +356,27 @@ pub(super) fn lines(work: &HostsWork) -> Vec<String> {
         .map(|(summary, hosts)| format!("In the same drain, on {}: {summary}.", few(hosts)));
     let rollback =
         (!hosts.is_empty()).then(|| "A rollback keeps the updates of the hosts.".to_owned());
-    lines.chain(rollback).collect()
+    archive_lines(work).chain(lines).chain(rollback).collect()
+}
+
+fn archive_lines(work: &HostsWork) -> impl Iterator<Item = String> {
+    let mut hosts = BTreeMap::<Option<&str>, Vec<&str>>::new();
+    for (host, work) in work {
+        if work.uses_containerd_archive && work.changes_containerd {
+            hosts.entry(work.runc_step.as_deref()).or_default().push(host);
+        }
+    }
+
+    hosts.into_iter().map(|(runc, hosts)| {
+        let runc = runc.map(|step| format!(", and runc goes from {step}")).unwrap_or_default();
+        format!("On {}, containerd comes from containerd_programs{runc}.", few(hosts))
+    })
+}
+
+/// Returns whether a host gets its new containerd as a package, which is assumed if none was asked.
+pub(super) fn needs_containerd_package(work: &HostsWork) -> bool {
+    let mut changing = work.values().filter(|work| work.changes_containerd).peekable();
+    changing.peek().is_none() || changing.any(|work| !work.uses_containerd_archive)
 }
 
 #[cfg(test)]

@@ -109,8 +109,10 @@ impl Report {
         let steps = steps::from_world(world);
         let containerd = changes::containerd(world, &steps);
         let route = route::from_world(world, &steps, ignore);
+        let needs_package =
+            !containerd.is_empty() && host_work::needs_containerd_package(&world.plan.host_work);
         Self {
-            downloads: downloads::from_world(world, &route, !containerd.is_empty()),
+            downloads: downloads::from_world(world, &route, needs_package),
             etcd: etcd_path::from_world(world),
             changes: changes::lines(&world.plan.changes, &containerd),
             containerd,

@@ -138,7 +138,7 @@ fn containerd(node: &str, installed: Version, world: &World) -> Vec<Finding> {
     let needs = |needed: Version| {
         format!("the node runs containerd {installed}; v{target} needs {needed} or later")
     };
-    let fix = "set containerd_version, or upgrade containerd first";
+    let fix = "set containerd_version, and containerd_programs if containerd is not from a package";
     if target.minor >= NEEDS_CRI_V1 && version < WITH_CRI_V1 {
         found.push(Finding::error(Id::RuntimeUnsupported, node, needs(WITH_CRI_V1)).fix(fix));
     } else if target.minor >= NEEDS_RUNTIME_CONFIG && version < WITH_RUNTIME_CONFIG {
@@ -173,22 +173,29 @@ pub(super) fn update(host: &str, usage: &Usage, old: Version, new: Version) -> V
         .collect()
 }
 
-/// Announces a new major version, and reports settings that do not work with a version. Unless `is_exact`, the host gets
-/// the newest patch version of `new`.
+/// Announces a new major version, and reports settings that do not work with a version. `chosen` is the value of
+/// `containerd_version`, unless the version comes with the host's updates.
 pub(super) fn change(
     host: &str,
     usage: &Usage,
     old: Version,
     new: Version,
-    is_exact: bool,
+    chosen: Option<&str>,
 ) -> Vec<Finding> {
+    // `2.1` stands for the newest patch version.
+    let is_exact = chosen.is_none_or(|text| Version::parse(text).is_some());
+    let keep = match chosen {
+        Some(_) => "pass -e containerd_version=",
+        None => "add 'containerd*' to maintenance_exclude",
+    };
+
     let mut found = Vec::new();
     if new.major > old.major {
         let evidence = format!(
             "containerd changes from {old} to {new}, a new major version; its configuration and the containers' limit of \
              open files are kept, and a rollback does not restore the old version"
         );
-        let fix = "read its release notes; to stay with the old version, add 'containerd*' to maintenance_exclude";
+        let fix = format!("read its release notes; to stay with the old version, {keep}");
         found.push(Finding::warning(Id::RuntimeMajorVersion, host, evidence).fix(fix));
     }
     if new.major > old.major && !usage.removed.is_empty() {
@@ -225,7 +232,7 @@ pub(super) fn change(
             host,
             format!("containerd {new} {defect}, as on this host"),
         )
-        .fix("choose 2.2.2 or later, or add 'containerd*' to maintenance_exclude")
+        .fix(format!("choose 2.2.2 or later, or {keep}"))
     }));
     found
 }
@@ -355,9 +362,10 @@ mod tests {
     #[test]
     fn new_major_version_is_announced_and_a_defect_with_mirrors_refused() {
         let usage = Usage { has_inline_mirrors: true, ..Usage::default() };
-        let found = |new: &str, is_exact| {
+        let found = |new: &str, is_exact: bool| {
+            let chosen = (!is_exact).then_some("2.2");
             let [old, new] = ["1.7.24", new].map(|text| Version::parse(text).expect("a version"));
-            ids(&change("w1", &usage, old, new, is_exact))
+            ids(&change("w1", &usage, old, new, chosen))
         };
 
         assert_eq!(found("1.7.28", true), []);

@@ -19,7 +19,9 @@ use crate::upgrade::plan::containerd;
 use crate::upgrade::precheck::{self, Addons, Ignore, PoolSetting};
 use crate::upgrade::report::Target;
 use crate::vars::{Kind, error_at};
-use kup_host::module_utils::args::TextList;
+use kup_host::module_utils::args::{Text, TextList};
+use kup_host::version::Version;
+use kup_node::containerd_archive::Source;
 
 /// Reasons why a value has no effect, or the reason why it cannot be used.
 pub(super) type Verdict = Result<Vec<String>, String>;
@@ -35,6 +37,7 @@ fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
         | "rehearse_real" | "restore_exclude" | "restore_include" | "rollback_objects" => {
             object_patterns
         }
+        "containerd_programs" => containerd_programs,
         "containerd_version" => containerd_version,
         "drain_budget_policies" => budget_policies,
         "drain_order" => |value| pod_groups("order", value),
@@ -121,6 +124,28 @@ fn accepts(module: &str, arguments: Json) -> Verdict {
 
 fn text(value: &Json) -> &str {
     value.as_str().unwrap_or_default().trim()
+}
+
+fn containerd_programs(value: &Json) -> Verdict {
+    let source = Source::deserialize(value).map_err(|error| error.to_string())?;
+    source.validate().map(|()| Vec::new())
+}
+
+fn etcd_programs(value: &Json) -> Verdict {
+    #[derive(Deserialize)]
+    struct Release {
+        version: Text,
+    }
+
+    if value.as_object().is_none_or(serde_json::Map::is_empty) {
+        return Ok(Vec::new());
+    }
+    let Release { version: Text(version) } =
+        Release::deserialize(value).map_err(|error| error.to_string())?;
+    match Version::parse(&version) {
+        Some(_) => Ok(Vec::new()),
+        None => Err(format!("expected a version such as 3.5.26, not '{version}'")),
+    }
 }
 
 fn containerd_version(value: &Json) -> Verdict {

@@ -130,6 +130,12 @@ impl Containerd {
         self.values("sandbox_image").chain(self.values("sandbox")).find(|image| !image.is_empty())
     }
 
+    /// Returns the path of runc, if it is not taken from `PATH`.
+    pub(crate) fn runc(&self) -> Option<PathBuf> {
+        let mut paths = self.values("BinaryName").chain(self.values("binaryName")).map(Path::new);
+        paths.find(|path| path.is_absolute() && path.ends_with("runc")).map(Path::to_owned)
+    }
+
     /// Returns the directory in which it has its mirrors.
     pub(super) fn hosts_directory(&self) -> Option<&str> {
         let paths = self.values("config_path").flat_map(|value| value.split(':'));

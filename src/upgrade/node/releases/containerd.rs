@@ -1,6 +1,6 @@
 //! Versions of containerd that the kubelet needs, and upgrades between them that containerd supports.
 //!
-//! Source: <https://github.com/containerd/containerd/blob/main/RELEASES.md>
+//! Source: <https://github.com/containerd/containerd/blob/main/RELEASES.md>, and `script/setup/runc-version` in that repository.
 
 use kup_host::version::Version;
 
@@ -36,9 +36,54 @@ pub fn is_supported_step(from: Version, to: Version) -> bool {
     from == to || (from.0, from.1 + 1) == to || FURTHER.contains(&(from, to))
 }
 
+/// The versions of runc for a minor version of containerd.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RuncNeed {
+    /// Version with which its first release was tested. containerd recommends no older one.
+    pub oldest: Version,
+    /// Version with which its branch is tested.
+    tested: Version,
+}
+
+impl RuncNeed {
+    pub(crate) fn from_containerd(containerd: Version) -> Self {
+        let runc = |minor, patch| Version { major: 1, minor, patch };
+        let (oldest, tested) = match (containerd.major, containerd.minor) {
+            (..=1, _) => (runc(1, 4), runc(3, 6)),
+            (2, 0) => (runc(2, 1), runc(3, 6)),
+            (2, 1) => (runc(3, 0), runc(3, 6)),
+            (2, 2) => (runc(3, 3), runc(3, 6)),
+            _ => (runc(4, 2), runc(4, 3)),
+        };
+        Self { oldest, tested }
+    }
+
+    /// Returns the version that replaces the installed runc, which is never an older one.
+    pub(crate) fn choose(self, installed: Version, wanted: Option<Version>) -> Option<Version> {
+        let default = (installed < self.oldest).then_some(self.tested);
+        wanted.or(default).filter(|version| *version > installed)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn runc_is_replaced_when_too_old_or_asked_for() {
+        let version = |text| Version::parse(text).expect("a version");
+        let need = RuncNeed::from_containerd(version("2.1.4"));
+        for (installed, wanted, new) in [
+            ("1.1.12", "", "1.3.6"),
+            ("1.3.0", "", ""),
+            ("1.3.0", "1.3.3", "1.3.3"),
+            ("1.1.12", "1.1.12", ""),
+            ("1.4.0", "1.3.3", ""),
+        ] {
+            let chosen = need.choose(version(installed), Version::parse(wanted));
+            assert_eq!(chosen, Version::parse(new), "{installed} {wanted}");
+        }
+    }
 
     #[test]
     fn next_minor_version_and_next_lts_are_supported_steps() {
