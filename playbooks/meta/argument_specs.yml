@@ -885,4 +885,23 @@ argument_specs:
       etcd_image:
         type: str
         default: ""
-        description: "`upgrade-etcd.yml`: image of etcd, with its tag."
+        description: "`upgrade-etcd.yml`: image of etcd, with its tag, for members that are static pods."
+      etcd_programs:
+        type: dict
+        default: {}
+        feeds: [etcd_archive.source]
+        description: "`upgrade-etcd.yml`: release of etcd, for members that run as `etcd.service` on the control plane nodes."
+        options:
+          version:
+            type: str
+            description: Version of etcd, such as `3.5.26`. Required.
+          url:
+            type: str
+            placeholders: {version: false, arch: false}
+            description: "URL of the release archive, with `{version}` and `{arch}`. Default: its release on GitHub."
+          checksums:
+            type: dict
+            elements: str
+            description: >-
+              SHA-256 checksums by name, version and architecture, such as `{etcd-3.5.26-amd64: 3f2a…}`. Default: the
+              published ones, from `SHA256SUMS` next to the archive.

@@ -1,7 +1,8 @@
 # kup-play: procedures/upgrade-etcd/main.yml
-# Upgrades only etcd, to another patch version, one member at a time. Upgrades to Kubernetes 1.34 and 1.37
-# may require it first: see docs/reference/precheck.md.
+# Upgrades only etcd, one member at a time: static pods to a later patch version, services also to the next minor
+# version. Upgrades of Kubernetes may require it first: see docs/reference/precheck.md.
 #   kup-play upgrade-etcd.yml -i inventory.yml -e etcd_image=registry.k8s.io/etcd:3.6.11-0
+#   kup-play upgrade-etcd.yml -i inventory.yml -e '{etcd_programs: {version: 3.6.11}}'
 - name: Plan the upgrade of etcd
   hosts: kube_control_plane
   any_errors_fatal: true
@@ -14,56 +15,78 @@
     # A host that went down during a run has not undone an image that does not start.
     kup_is_down: "{{ kup_etcd_before.etcd.error | default(none) is not none and not kup_etcd_before.etcd.lacks_client }}"
     kup_outdated: >-
-      {{ ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, ['kup_etcd_before', 'member', 'image']))
+      {{ kup_etcd_plan.order | select('in', ansible_play_hosts) | list if etcd_programs else
+         ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, ['kup_etcd_before', 'member', 'image']))
          | rejectattr('1', 'equalto', etcd_image) | map('first') | list }}
   tasks:
     - name: Check that an image is given
       assert:
-        that: etcd_image | length > 0
-        fail_msg: "no image given: -e etcd_image=registry.k8s.io/etcd:3.6.11-0"
+        that: (etcd_image | length > 0) != (etcd_programs | length > 0)
+        fail_msg: |-
+          {{ 'both an image and an archive given' if etcd_image else 'no image given, and no archive' }}
+          hint: for static pods, set only etcd_image, such as -e etcd_image=registry.k8s.io/etcd:3.6.11-0
+          hint: for etcd.service, set only etcd_programs, such as -e '{etcd_programs: {version: 3.6.11}}'
         quiet: true
 
     - name: Lock the cluster until the end of the run
       lock_cluster:
 
-    - name: Read the etcd member
-      etcd_status:
-      register: kup_etcd_before
+    - name: Prepare the members that are static pods
+      when: etcd_image | length > 0
+      block:
+        - name: Read the etcd member
+          etcd_status:
+          register: kup_etcd_before
 
-    - name: Check that the image is a later patch version
-      assert:
-        that:
-          - kup_etcd_before.member is not none
-          - kup_new_tag | regex_search('[0-9]+[.][0-9]+') == kup_old_tag | regex_search('[0-9]+[.][0-9]+')
-          - kup_is_down or not kup_is_earlier
-        fail_msg: >-
-          {{ inventory_hostname }} runs {{ kup_etcd_before.member.image | default('no etcd') }}, which this
-          playbook cannot replace with {{ etcd_image }}
-        quiet: true
+        - name: Check that the image is a later patch version
+          assert:
+            that:
+              - kup_etcd_before.member is not none
+              - kup_new_tag | regex_search('[0-9]+[.][0-9]+') == kup_old_tag | regex_search('[0-9]+[.][0-9]+')
+              - kup_is_down or not kup_is_earlier
+            fail_msg: >-
+              {{ inventory_hostname }} runs {{ kup_etcd_before.member.image | default('no etcd') }}, which this
+              playbook cannot replace with {{ etcd_image }}
+            quiet: true
 
-    - name: Pull the image
-      image_pull:
-        images: ["{{ etcd_image }}"]
-        fail: always
+        - name: Pull the image
+          image_pull:
+            images: ["{{ etcd_image }}"]
+            fail: always
 
-    - name: Return a member that does not work to the earlier image
-      static_pods: {names: [etcd], state: started, image: "{{ etcd_image }}", timeout: "{{ ready_timeout }}"}
-      throttle: 1
-      when: kup_is_earlier
+        - name: Return a member that does not work to the earlier image
+          static_pods: {names: [etcd], state: started, image: "{{ etcd_image }}", timeout: "{{ ready_timeout }}"}
+          throttle: 1
+          when: kup_is_earlier
 
-    - name: Wait until the API answers
-      api_ready:
-      when: kup_is_earlier and not ansible_check_mode
+        - name: Wait until the API answers
+          api_ready:
+          when: kup_is_earlier and not ansible_check_mode
 
-    - name: Read the etcd member again
-      etcd_status: {only_member: true}
-      register: kup_etcd_before
+        - name: Read the etcd member again
+          etcd_status: {only_member: true}
+          register: kup_etcd_before
+
+    - name: Prepare the members that are services
+      when: etcd_programs | length > 0
+      block:
+        - name: Finish an interrupted installation
+          etcd_archive: {state: settled}
+          throttle: 1
+
+        - name: Check that all members can get this version
+          etcd_cluster: {purpose: upgrade, version: "{{ etcd_programs.version }}"}
+          register: kup_etcd_plan
+
+        - name: Download etcd
+          etcd_archive: {state: downloaded}
+          when: inventory_hostname in kup_outdated
 
     - when: kup_outdated | length > 0
       block:
         - name: Show the plan
           debug:
-            msg: "etcd gets the image {{ etcd_image }} on {{ kup_outdated | join(', then ') }}."
+            msg: "etcd gets {{ 'the image ' ~ etcd_image if etcd_image else 'version ' ~ etcd_programs.version }} on {{ kup_outdated | join(', then ') }}."
           run_once: true
 
         - name: Leave time for Ctrl-C
@@ -82,7 +105,7 @@
   become: true
   gather_facts: false
   tasks:
-    - when: kup_etcd_before.member.image != etcd_image
+    - when: inventory_hostname in kup_etcd_plan.order if etcd_programs else kup_etcd_before.member.image != etcd_image
       block:
         - import_tasks: ../../tasks/node.yml
           vars:
@@ -96,6 +119,19 @@
 
     - name: Wait until the member runs the new version
       control_plane_ready: {node: "{{ kup.node.name }}", components: [etcd], images: {etcd: "{{ etcd_image }}"}, timeout: "{{ ready_timeout }}"}
+      when: etcd_image | length > 0
+
+    - when: etcd_programs | length > 0 and not ansible_check_mode
+      block:
+        - name: Read the versions of the members
+          etcd_cluster: {purpose: upgrade, version: "{{ etcd_programs.version }}"}
+          register: kup_etcd_after
+
+        - name: Check that the service runs the new version
+          assert:
+            that: inventory_hostname not in kup_etcd_after.order
+            fail_msg: "the member of {{ inventory_hostname }} does not run etcd {{ etcd_programs.version }}"
+            quiet: true
 
 - name: Verify the cluster
   hosts: kube_control_plane

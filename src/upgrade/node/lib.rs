@@ -17,6 +17,7 @@ pub mod edits;
 pub mod edits_host;
 pub mod emulation;
 mod etcd;
+mod etcd_archive;
 mod etcd_downgrade;
 pub mod etcd_flags;
 mod etcd_member;
@@ -96,6 +97,7 @@ static MODULES: &[Spec<OnHost>] = &[
     spec::<containerd_change::ContainerdChange>(),
     spec::<directory_probe::DirectoryProbe>(),
     spec::<edits_host::EditsHost>(),
+    spec::<etcd_archive::EtcdArchive>(),
     spec::<etcd_downgrade::EtcdDowngrade>(),
     spec::<etcd_member::EtcdMember>(),
     spec::<etcd_snapshot::EtcdSnapshot>(),

@@ -161,11 +161,18 @@ fn external(world: &World, etcd: &Etcd) -> Option<Finding> {
     let evidence = format!(
         "kubeadm does not upgrade the external etcd {current}; v{target} needs {oldest} or later"
     );
+    let is_service = world.facts().any(|(_, facts)| facts.has_etcd_service);
     if Version::parse(oldest) > Some(current) {
-        let fix = "upgrade etcd with its own tools first";
+        let command = format!("upgrade-etcd.yml -e '{{etcd_programs: {{version: {oldest}}}}}'");
+        let fix = match is_service {
+            true => format!("upgrade etcd first:\n{}", world.plan.command(&command)),
+            false => "upgrade etcd with its own tools first".to_owned(),
+        };
         return Some(Finding::warning(Id::EtcdExternal, "etcd", evidence).fix(fix));
     }
-    let fix = "nothing to do now; upgrade it with its own tools when a later version needs that";
+
+    let tool = if is_service { "upgrade-etcd.yml and etcd_programs" } else { "its own tools" };
+    let fix = format!("nothing to do now; upgrade it with {tool} when a later version needs that");
     Some(Finding::info(Id::EtcdExternal, "etcd", evidence).fix(fix))
 }
 
@@ -515,6 +522,20 @@ mod tests {
         assert!(evidence.ends_with("v1.32.9 needs 3.5.11 or later"), "{evidence}");
         assert_eq!(found("1.34.9", "3.5.16").0, Severity::Warning);
         assert_eq!(found("1.21.2", "3.4.23").0, Severity::Info);
+    }
+
+    #[test]
+    fn only_a_service_gets_the_command_for_its_upgrade() {
+        for has_etcd_service in [true, false] {
+            let members = vec![member("etcd1", true, "3.5.16")];
+            let etcd = Some(Etcd { members, external: true, ..Etcd::default() });
+            let facts = Facts { etcd, has_etcd_service, ..Facts::default() };
+
+            let fix = check(&world_with("1.33.4", vec![("a", facts)])).remove(0).fix;
+
+            let command = "upgrade-etcd.yml -e '{etcd_programs: {version: 3.5.24}}'";
+            assert_eq!(fix.contains(command), has_etcd_service, "{fix}");
+        }
     }
 
     #[test]

@@ -43,6 +43,7 @@ fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
         "drain_order" => |value| pod_groups("order", value),
         "drain_wait_for" => |value| pod_groups("wait_for", value),
         "drop_edits" | "rehearse_drop_edits" => edit_patterns,
+        "etcd_programs" => etcd_programs,
         "kube_programs" => {
             |value| accepts("precheck", json!({"version": "1.0.0", "programs": value}))
         }

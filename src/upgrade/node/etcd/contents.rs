@@ -85,11 +85,21 @@ pub(crate) fn stored_members(path: &Path) -> BTreeSet<String> {
 }
 
 /// Returns the version to which etcd has converted a database. An earlier minor version refuses to open it.
-pub(crate) fn data_version(path: &Path) -> Result<Option<Version>, Failure> {
+fn data_version(path: &Path) -> Result<Option<Version>, Failure> {
     let entries =
         bolt::live_bucket(path, "cluster").map_err(|error| cannot("read", path, &error))?;
     let entry = entries.iter().find(|(key, _)| key == b"clusterVersion");
     Ok(entry.and_then(|(_, version)| Version::parse(&String::from_utf8_lossy(version))))
+}
+
+/// Fails if a version of etcd cannot open a database.
+pub(crate) fn check_data_version(path: &Path, etcd: Option<Version>) -> Result<(), Failure> {
+    match data_version(path)?.zip(etcd) {
+        Some((data, own)) if (data.major, data.minor) > (own.major, own.minor) => Err(
+            Failure::new(format!("etcd has converted its data to {}.{}", data.major, data.minor)),
+        ),
+        _ => Ok(()),
+    }
 }
 
 fn peer_url(member: &[u8]) -> Option<String> {

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use super::Member;
 use crate::layout::{self, ETCD, Root};
 use crate::static_pod::{self, Manifest};
 use kup_host::module_utils::{Context, Failure, hinted};
@@ -94,6 +95,11 @@ impl LocalMember {
             quota: flag("quota-backend-bytes").and_then(|bytes| bytes.parse().ok()),
             ..Self::default()
         }
+    }
+
+    /// Returns whether a member of the cluster is this one.
+    pub fn is(&self, member: &Member) -> bool {
+        member.name == self.name || member.peer_urls.contains(&self.peer_url)
     }
 
     /// Returns the path of its database on the host.

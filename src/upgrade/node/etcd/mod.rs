@@ -22,5 +22,5 @@ pub(crate) use client::Client;
 pub(crate) use cluster::status;
 pub use cluster::{Etcd, Member};
 pub use contents::Contents;
-pub(crate) use contents::{data_version, stored_members};
+pub(crate) use contents::{check_data_version, stored_members};
 pub use member::{Credentials, LocalMember};

@@ -68,6 +68,9 @@ pub struct Facts {
     pub etcd: Option<Etcd>,
     /// Image of that member, if it is a static pod.
     pub etcd_image: Option<String>,
+    /// Set if that member is a service.
+    #[serde(default)]
+    pub has_etcd_service: bool,
     /// Set if the host has an etcd member, and no program that could restore a snapshot.
     pub lacks_restore_program: bool,
     /// Names of the images in the container runtime.

@@ -117,6 +117,9 @@ impl Module for PrecheckHost {
             hiding: search_path::hiding(context),
             etcd_image: crate::static_pod::images(Root::HOST).remove(crate::layout::ETCD),
             packages,
+            has_etcd_service: etcd.as_ref().is_some_and(|etcd| etcd.external)
+                && LocalMember::external(context, Root::HOST)
+                    .is_some_and(|own| own.service.is_some()),
             etcd,
             lacks_restore_program: LocalMember::from_manifest(Root::HOST)
                 .is_some_and(|member| !etcd::tool::has_candidates(context, &member.image)),

@@ -79,14 +79,8 @@ fn component(name: &str) -> Option<Component> {
 /// Fails if the etcd of an image cannot open the member's data. The tag of the new image does not prove what has run.
 fn check_data(root: Root, image: &str) -> Result<(), Failure> {
     let member = LocalMember::from_manifest(root).unwrap_or_default();
-    let stored = etcd::data_version(&root.path(&member.database().to_string_lossy()))?;
-
-    match stored.zip(Image::new(image).version()) {
-        Some((data, own)) if (data.major, data.minor) > (own.major, own.minor) => Err(
-            Failure::new(format!("etcd has converted its data to {}.{}", data.major, data.minor)),
-        ),
-        _ => Ok(()),
-    }
+    let database = root.path(&member.database().to_string_lossy());
+    etcd::check_data_version(&database, Image::new(image).version())
 }
 
 #[cfg(test)]

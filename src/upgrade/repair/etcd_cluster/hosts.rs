@@ -8,7 +8,7 @@ use crate::actions::{Context, Error, Failure};
 use crate::upgrade::cluster::diagnosis::{Diagnosis, Fault};
 use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::precheck::Split;
-use kup_node::etcd_status::{Alarm, Etcd, EtcdStatus, LocalMember, Member, Status as Answer};
+use kup_node::etcd_status::{Alarm, Etcd, EtcdStatus, Member, Status as Answer};
 
 /// The control plane nodes, each with its answer or the reason why it has none.
 #[derive(Default)]
@@ -18,10 +18,6 @@ pub(super) struct Hosts {
     pub diagnosis: Diagnosis,
     /// Options for suggested commands.
     pub options: String,
-}
-
-pub(super) fn is_same(local: &LocalMember, member: &Member) -> bool {
-    member.name == local.name || member.peer_urls.contains(&local.peer_url)
 }
 
 /// Returns the view of a host whose member answers.
@@ -57,7 +53,7 @@ impl Hosts {
 
     pub(super) fn host_of(&self, member: &Member) -> Option<&str> {
         self.answers()
-            .find(|(_, answer)| answer.local().is_some_and(|own| is_same(own, member)))
+            .find(|(_, answer)| answer.local().is_some_and(|own| own.is(member)))
             .map(|(host, _)| host)
     }
 
@@ -162,7 +158,7 @@ impl Hosts {
                 let cause = Failure::from_message(why).msg;
                 Some(format!("has no answer from etcd: {}", cause.lines().last().unwrap_or(why)))
             }
-            (Some(own), _) if !etcd.members.iter().any(|member| is_same(own, member)) => {
+            (Some(own), _) if !etcd.members.iter().any(|member| own.is(member)) => {
                 Some("is not a member".to_owned())
             }
             (None, _) if !etcd.external => Some("has no member of etcd".to_owned()),

@@ -7,6 +7,7 @@ mod replacement;
 mod table;
 #[cfg(test)]
 mod tests;
+mod upgrade;
 
 use std::time::Duration;
 
@@ -38,6 +39,9 @@ pub(crate) struct EtcdCluster {
     /// Host whose member is replaced or removed.
     #[serde(default)]
     host: Text,
+    /// Version of etcd for an upgrade.
+    #[serde(default)]
+    version: Text,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
@@ -55,6 +59,8 @@ enum Purpose {
     Replace,
     /// Returns the member that is `removed`, and its `name`.
     Remove,
+    /// Returns the hosts whose service runs an earlier version, as `order`.
+    Upgrade,
 }
 
 /// The state of etcd, and the plan.
@@ -76,7 +82,7 @@ pub(crate) struct Status {
     pub hints: Vec<String>,
     /// Host with a healthy member.
     source: String,
-    /// Hosts in the order of their defragmentation.
+    /// Hosts in the order of their defragmentation or upgrade.
     order: Vec<String>,
     /// Ids of the members that are removed.
     removed: Vec<String>,
@@ -104,7 +110,17 @@ impl Action for EtcdCluster {
                 let working = cluster::hosts_in(context, "ansible_play_hosts");
                 ("take a snapshot of etcd".to_owned(), hosts.back_up(&working))
             }
-            Purpose::Verify => ("verify etcd".to_owned(), verify(context, hosts).await),
+            Purpose::Verify => {
+                let selected = cluster::control_plane_names(context);
+                let selected = context.session.hosts.within_limit(selected);
+                let verified = settle(context, hosts, |hosts| hosts.verify(&selected)).await;
+                ("verify etcd".to_owned(), verified)
+            }
+            Purpose::Upgrade => {
+                let version = &self.version.0;
+                let plan = settle(context, hosts, |hosts| hosts.upgrade(version)).await;
+                (format!("upgrade etcd to {version}"), plan)
+            }
             Purpose::Defragment => ("defragment etcd".to_owned(), hosts.defragment()),
             Purpose::Replace => (format!("replace the member of {host}"), hosts.replace(host)),
             Purpose::Remove => (format!("remove the member of {host}"), hosts.remove(host)),
@@ -114,13 +130,17 @@ impl Action for EtcdCluster {
 }
 
 /// Gives members without a known fault a moment: a busy one can miss a check of its health.
-async fn verify(context: &Context, mut hosts: Hosts) -> Result<Status, String> {
-    let selected = context.session.hosts.within_limit(cluster::control_plane_names(context));
+async fn settle(
+    context: &Context,
+    mut hosts: Hosts,
+    judge: impl Fn(&Hosts) -> Result<Status, String>,
+) -> Result<Status, String> {
     let poll = Poll::new(SETTLING, PAUSE);
     loop {
-        let verified = hosts.verify(&selected);
-        if verified.is_ok() || hosts.has_lasting_fault() || poll.has_expired() || context.check {
-            return verified;
+        let judged = judge(&hosts);
+        let is_final = judged.is_ok() || hosts.status(None).is_healthy || hosts.has_lasting_fault();
+        if is_final || poll.has_expired() || context.check {
+            return judged;
         }
         poll.pause().await;
         hosts = Hosts::ask(context).await;

@@ -1,7 +1,7 @@
 //! The plan for the removal of a member whose host is gone.
 
 use super::Status;
-use super::hosts::{Hosts, is_same};
+use super::hosts::Hosts;
 use kup_node::etcd_status::Member;
 
 impl Hosts {
@@ -20,7 +20,7 @@ impl Hosts {
         let local = host.and_then(|answer| answer.as_ref().ok()?.local());
         let is_named = |member: &&Member| {
             [&member.name, &member.id].contains(&&name.to_owned())
-                || local.is_some_and(|own| is_same(own, member))
+                || local.is_some_and(|own| own.is(member))
         };
         let member = status.members.iter().find(is_named).cloned();
         if local.is_some()

@@ -1,7 +1,7 @@
 //! The plan for the replacement of a member.
 
 use super::Status;
-use super::hosts::{Hosts, is_same};
+use super::hosts::Hosts;
 use crate::source::suggest;
 use crate::upgrade::cluster::diagnosis::Fault;
 use kup_host::version::Version;
@@ -36,13 +36,13 @@ impl Hosts {
 
         let mut status = self.status(Some(host));
         let is_own = |member: &&Member| {
-            member.name == host || answer.member.as_ref().is_some_and(|own| is_same(own, member))
+            member.name == host || answer.member.as_ref().is_some_and(|own| own.is(member))
         };
         let (own, others): (Vec<_>, Vec<_>) = status.members.iter().partition(is_own);
         let quorum = status.members.iter().filter(|member| !member.learner).count() / 2 + 1;
         let (working, down): (Vec<&Member>, Vec<_>) =
             others.iter().filter(|it| !it.learner).partition(|it| it.responds);
-        let is_member = |local: &LocalMember| others.iter().any(|member| is_same(local, member));
+        let is_member = |local: &LocalMember| others.iter().any(|member| local.is(member));
         let outsider = self
             .answers()
             .find(|(name, it)| *name != host && it.local().is_some_and(|it| !is_member(it)));

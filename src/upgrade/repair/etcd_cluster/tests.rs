@@ -175,3 +175,57 @@ fn only_a_member_without_a_host_is_removed() {
     assert_eq!(hosts.remove("cp1").expect("a plan").name, "cp1");
     assert!(hosts.replace("cp1").expect_err("refused").ends_with("remove-member cp1 -i x"));
 }
+
+/// Creates healthy members that are services, with these versions.
+fn services(versions: [&str; 3], stale_members: Option<&[&str]>) -> Hosts {
+    let mut hosts = hosts(&["cp1 *cp2 cp3"; 3]);
+    for answer in hosts.all.iter_mut().filter_map(|(_, answer)| answer.as_mut().ok()) {
+        answer.service = answer.member.take();
+        let etcd = answer.etcd.as_mut().expect("a view");
+        etcd.external = true;
+        etcd.stale_members =
+            stale_members.map(|names| names.iter().map(|name| (*name).to_owned()).collect());
+        for (member, version) in etcd.members.iter_mut().zip(versions) {
+            version.clone_into(&mut member.version);
+        }
+    }
+    hosts
+}
+
+#[test]
+fn services_are_upgraded_by_one_minor_version_at_most() {
+    let (right, stale): (&[&str], &[&str]) = (&[], &["removed member cp4"]);
+    for (versions, lists, target, expected) in [
+        (["3.5.16", "3.5.26", "3.5.16"], None, "3.5.26", Ok("cp1 cp3")),
+        (["3.5.26"; 3], None, "v3.5.26", Ok("")),
+        (["3.4.16"; 3], None, "3.5.26", Ok("cp1 cp2 cp3")),
+        (["3.6.5", "3.5.26", "3.5.26"], None, "3.6.5", Ok("cp2 cp3")),
+        (["3.5.16"; 3], Some(right), "3.6.5", Ok("cp1 cp2 cp3")),
+        (["3.5.16"; 3], Some(stale), "3.6.5", Err("upgrade to 3.5.26")),
+        (["3.5.16"; 3], None, "3.6.5", Err("upgrade to 3.5.26")),
+        (["3.6.11", "3.6.11", "3.6.8"], Some(right), "3.7.0", Err("upgrade to 3.6.11")),
+        (["3.6.11", "3.6.11", "3.5.26"], None, "3.7.0", Err("upgrade to 3.6 first")),
+        (["3.5.26"; 3], None, "3.5.24", Err("already runs 3.5.26")),
+        (["3.5.26", "", "3.5.26"], None, "3.5.27", Err("does not report its version")),
+        (["3.5.26"; 3], None, "3.6", Err("expected a version")),
+    ] {
+        match (services(versions, lists).upgrade(target), expected) {
+            (Ok(plan), Ok(order)) => assert_eq!(plan.order.join(" "), order),
+            (Err(reason), Err(part)) => assert!(reason.contains(part), "{reason}"),
+            (result, _) => panic!("{versions:?} to {target}: {result:?}"),
+        }
+    }
+}
+
+#[test]
+fn upgrade_needs_every_member_as_a_service_that_answers() {
+    let refusal = |hosts: &Hosts| hosts.upgrade("3.5.26").expect_err("a refusal");
+    assert!(refusal(&hosts(&["cp1 *cp2 cp3"; 3])).contains("set etcd_image instead"));
+
+    let mut hosts = services(["3.5.16"; 3], None);
+    hosts.all[0].1 = Err("connection refused".to_owned());
+    assert!(refusal(&hosts).contains("cp1 cannot be asked"));
+
+    hosts.all.retain(|(host, _)| host != "cp1");
+    assert!(refusal(&hosts).contains("member cp1 is not etcd.service of a control plane node"));
+}
