@@ -38,7 +38,7 @@ usage: lab COMMAND [--name NAME] …
   stop HOST          shut a host down
   kubectl ARGS…      run kubectl on cp1
   path FILE          print the path of inventory, kubeconfig, known_hosts or key,
-                     or the address of the programs for kube_programs
+                     or the address of the programs or of the archives of containerd and etcd
 
 Files are stored in $KUP_LAB_DIR, by default /var/cache/kup-lab. KUP_LAB_KUBERNETES,
 KUP_LAB_FROM and KUP_LAB_TO are defaults for --kubernetes, --from and --to.
@@ -332,6 +332,7 @@ path() {
     kubeconfig | known_hosts) echo "$LAB/$1" ;;
     key) echo "$LAB/id_ed25519" ;;
     programs) echo "http://$(mirror_address)/release/v{version}/bin/linux/{arch}/{program}" ;;
-    *) die "lab path requires one of inventory, kubeconfig, known_hosts, key and programs" ;;
+    archives) publish_archives && echo "http://$(mirror_address)/archives" ;;
+    *) die "lab path requires one of inventory, kubeconfig, known_hosts, key, programs and archives" ;;
     esac
 }

@@ -161,6 +161,17 @@ impl Lab {
         self.run("path", &["programs"]).trim().to_owned()
     }
 
+    /// Returns the address of later releases of containerd, runc and etcd. Those in `broken/` there do not start.
+    pub(crate) fn archives(&self) -> String {
+        self.run("path", &["archives"]).trim().to_owned()
+    }
+
+    /// Returns the version of containerd or etcd in those releases.
+    pub(crate) fn archive_version(&self, name: &str) -> String {
+        let path = self.directory.join(format!("../../archives/{name}.version"));
+        fs::read_to_string(path).expect("cannot read the version").trim().to_owned()
+    }
+
     /// Returns the names of the hosts, control plane nodes first.
     pub(crate) fn hosts(&self) -> Vec<String> {
         let hosts = fs::read_to_string(self.path("hosts.list")).expect("cannot list the hosts");
