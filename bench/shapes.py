@@ -36,6 +36,9 @@ LARGE = {"hosts": 1000, "cluster": (1000, 50_000), "baseline": "a download of th
 TO = ("--to", TARGET, "--ignore", "manifest-missing,configuration-missing")
 TOO_LONG_FOR_ANSIBLE = {"B": "many minutes"}
 TOO_LONG = {"B": "about an hour", "C": "many minutes", "D": "many minutes"}
+ONLY_KUP_PLAY = {**NO_HOSTS, "B": "takes many minutes", "D": "connects to all"}
+# Numbers of hosts for pairs of shapes that show how the time grows.
+GROWTH = (500, 5000)
 
 SHAPES = [
     Shape("start", "1 task, 1 host: what starting costs", [work.Command()], hosts=1),
@@ -71,7 +74,14 @@ SHAPES = [
     ),
     Shape(
         "variables5000", "a variable of two others resolved for 5,000 hosts", [work.Resolve()],
-        hosts=5000, without={**NO_HOSTS, "B": "takes many minutes", "D": "connects to all"},
+        hosts=5000, without=ONLY_KUP_PLAY,
+    ),
+    *(
+        Shape(
+            f"serial{hosts}", f"1 task, {hosts:,} hosts with serial: 1", [work.Resolve()],
+            hosts=hosts, serial=1, without=ONLY_KUP_PLAY,
+        )
+        for hosts in GROWTH
     ),
     Shape(
         "output100m", "100 MB of a host's output", [work.Output()], hosts=1,

@@ -7,7 +7,7 @@ use indexmap::IndexSet;
 
 use super::manager::NO_HOST;
 use super::scope::TaskScope;
-use super::{ConnectionVars, Manager, STATE, TaskLayers};
+use super::{ConnectionVars, HostList, Manager, STATE, TaskLayers};
 use crate::inventory::{self, short_name};
 use crate::template::{Scope, Value, Variable, Version};
 use kup_host::modules::setup::FACT_PREFIX;
@@ -45,11 +45,11 @@ pub struct BatchVars {
     pub play_name: String,
     pub playbook_dir: String,
     /// All hosts of the play.
-    pub play_hosts_all: Vec<String>,
+    pub play_hosts_all: HostList,
     /// The hosts of the play that have not failed.
-    pub play_hosts: Vec<String>,
+    pub play_hosts: HostList,
     /// The hosts of this batch.
-    pub batch: Vec<String>,
+    pub batch: HostList,
     /// Roles of the play, without their dependencies.
     pub role_names: Vec<String>,
     pub dependent_role_names: Vec<String>,
@@ -152,9 +152,9 @@ pub(super) fn lookup(scope: &TaskScope, name: &str) -> Option<Value> {
         "ansible_facts" => facts(manager, host),
         name if !batch.of_play && is_of_play(name) => return None,
         "ansible_play_name" => Value::from(batch.play_name.clone()),
-        "ansible_play_hosts_all" => list(&batch.play_hosts_all),
-        "ansible_play_hosts" => list(&batch.play_hosts),
-        "ansible_play_batch" | "play_hosts" => list(&batch.batch),
+        "ansible_play_hosts_all" => batch.play_hosts_all.value(),
+        "ansible_play_hosts" => batch.play_hosts.value(),
+        "ansible_play_batch" | "play_hosts" => batch.batch.value(),
         "playbook_dir" => Value::from(batch.playbook_dir.clone()),
         "ansible_check_mode" => Value::from(run.check),
         "ansible_diff_mode" => Value::from(run.diff),

@@ -4,6 +4,7 @@
 mod cache;
 mod connection;
 mod declarations;
+mod host_list;
 mod magic;
 mod manager;
 mod scope;
@@ -16,6 +17,7 @@ pub use cache::FactCache;
 pub use connection::ConnectionVars;
 pub use connection::NAMES as CONNECTION_VARIABLES;
 pub use declarations::{Argument, Declarations, Kind};
+pub use host_list::HostList;
 pub use magic::{BatchVars, RunVars, is_magic};
 pub use manager::{Manager, SharedInventory, TaskLayers};
 pub use scope::TaskScope;

@@ -55,8 +55,8 @@ impl Evidence {
             | Protection::Baseline
             | Protection::Trial
             | Protection::Record => Hosts::All,
-            Protection::Edits => Hosts::Some(scope.batch().play_hosts.clone()),
-            Protection::Gate => Hosts::Some(scope.batch().batch.clone()),
+            Protection::Edits => Hosts::Some(scope.batch().play_hosts.to_vec()),
+            Protection::Gate => Hosts::Some(scope.batch().batch.to_vec()),
             Protection::SavedState | Protection::NodeTest | Protection::Drain => {
                 Hosts::Some(vec![scope.host().to_owned()])
             }

@@ -29,7 +29,7 @@ use crate::playbook::Tasks;
 use crate::playbook::{Block, Item, Play, Role, RoleTasks, Task};
 use crate::source::Node;
 use crate::template::Scope;
-use crate::vars::Layer;
+use crate::vars::{HostList, Layer};
 use kup_host::module_utils::Repeat;
 
 /// A play that is running.
@@ -39,7 +39,7 @@ pub(super) struct ActivePlay<'a> {
     /// Name with rendered templates.
     pub name: String,
     /// Hosts of all batches.
-    pub hosts: Vec<String>,
+    pub hosts: HostList,
     /// The answers to `vars_prompt`.
     pub answers: Arc<Layer>,
     pub strategy: Strategy,
@@ -56,7 +56,7 @@ pub(super) struct Batch<'a> {
     /// Play vars and vars_files of each host; highest precedence first.
     pub layers: HashMap<String, Vec<Arc<Layer>>>,
     /// The hosts of the whole batch, also where each host has a batch of its own.
-    pub batch_hosts: Vec<String>,
+    pub batch_hosts: HostList,
     /// The host runs the play independently of others (strategies `free` and `host_pinned`).
     pub independent: bool,
     /// `--start-at-task`: tasks before this one are skipped.
@@ -102,7 +102,7 @@ impl<'a> Batch<'a> {
             run,
             play,
             active_play,
-            batch_hosts: hosts.clone(),
+            batch_hosts: HostList::new(&hosts),
             hosts: BatchHosts::new(hosts, size),
             handlers: Handlers::new(play),
             roles: Roles::new(&play.roles),
@@ -112,7 +112,7 @@ impl<'a> Batch<'a> {
             step_skipped: false,
             repeating: HashSet::new(),
         };
-        batch.read_vars_files(batch.batch_hosts.clone(), false)?;
+        batch.read_vars_files(batch.hosts.names.clone(), false)?;
         Ok(batch)
     }
 
@@ -437,8 +437,10 @@ impl<'a> Batch<'a> {
     /// Returns the hosts that receive the variables of a task with `run_once`: all hosts of the
     /// batch, including failed ones, as in Ansible.
     fn run_once_targets(&self) -> Vec<String> {
-        let all = self.batch_hosts.iter();
-        all.filter(|host| !self.hosts.states.get(host).is_unreachable()).cloned().collect()
+        let all = self.batch_hosts.names();
+        all.filter(|host| !self.hosts.states.get(host).is_unreachable())
+            .map(str::to_owned)
+            .collect()
     }
 
     /// Runs the task on the hosts, limited by the number of forks and `throttle`. Results are

@@ -1,8 +1,10 @@
 //! States of the hosts in a batch.
 
 use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
 use super::lost_hosts::Lost;
+use crate::vars::HostList;
 
 /// State of a host while a play runs on its batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -39,15 +41,29 @@ impl HostState {
 
 /// States of hosts by name; a host without an entry is active.
 #[derive(Debug, Default)]
-pub(super) struct HostStates(HashMap<String, HostState>);
+pub(super) struct HostStates(Arc<HashMap<String, HostState>>);
 
 impl HostStates {
     pub(super) fn get(&self, host: &str) -> HostState {
         self.0.get(host).copied().unwrap_or_default()
     }
 
+    /// Returns those of the hosts that are active now.
+    pub(super) fn active(&self, hosts: &HostList) -> HostList {
+        if self.0.is_empty() {
+            return hosts.clone();
+        }
+        let now = Self(self.0.clone());
+        hosts.filtered(move |host| now.get(host) == HostState::Active)
+    }
+
+    /// Returns the states for a change, which the results of [`Self::active`] do not see.
+    fn states_mut(&mut self) -> &mut HashMap<String, HostState> {
+        Arc::make_mut(&mut self.0)
+    }
+
     fn set(&mut self, host: &str, state: HostState) {
-        self.0.insert(host.to_owned(), state);
+        self.states_mut().insert(host.to_owned(), state);
     }
 
     /// Marks a host as failed, also one that was finishing.
@@ -102,7 +118,7 @@ impl HostStates {
     /// Clears all failures. Hosts that are finishing continue with the play, other failed hosts
     /// leave it.
     pub(super) fn clear_errors(&mut self) {
-        for state in self.0.values_mut() {
+        for state in self.states_mut().values_mut() {
             *state = match *state {
                 HostState::Active | HostState::Finishing => HostState::Active,
                 _ => HostState::Ended { failed: false },
@@ -135,7 +151,7 @@ impl HostStates {
 
     /// Stops all hosts that are finishing, except these.
     pub(super) fn stop_finishing(&mut self, except: &HashSet<String>) {
-        for (host, state) in &mut self.0 {
+        for (host, state) in self.states_mut() {
             if *state == HostState::Finishing && !except.contains(host) {
                 *state = HostState::Failed;
             }
@@ -145,7 +161,7 @@ impl HostStates {
     /// Restores the previous set of finishing hosts: a host that failed again within a nested
     /// `always` section still runs the outer one.
     pub(super) fn restore_finishing(&mut self, before: &HashSet<String>) {
-        for (host, state) in &mut self.0 {
+        for (host, state) in self.states_mut() {
             if matches!(state, HostState::Failed | HostState::Finishing) {
                 *state = match before.contains(host) {
                     true => HostState::Finishing,
@@ -171,8 +187,9 @@ impl HostStates {
 
     /// Merges the states of hosts that ran the play independently.
     pub(super) fn merge(&mut self, others: Self) {
-        let changed = others.0.into_iter().filter(|(_, state)| *state != HostState::Active);
-        self.0.extend(changed.map(|(host, state)| match state {
+        let changed = Arc::unwrap_or_clone(others.0).into_iter();
+        let changed = changed.filter(|(_, state)| *state != HostState::Active);
+        self.states_mut().extend(changed.map(|(host, state)| match state {
             HostState::Finishing => (host, HostState::Failed),
             state => (host, state),
         }));
@@ -195,6 +212,15 @@ mod tests {
         assert_eq!(hosts.get("b"), HostState::Active);
         hosts.stop_finishing(&before);
         assert_eq!(hosts.get("a"), HostState::Failed);
+    }
+
+    #[test]
+    fn list_of_active_hosts_ignores_later_changes() {
+        let mut hosts = HostStates::default();
+        hosts.fail("a");
+        let active = hosts.active(&HostList::new(&["a", "b", "c"].map(str::to_owned)));
+        hosts.fail("b");
+        assert_eq!(active.to_vec(), ["b", "c"]);
     }
 
     #[test]

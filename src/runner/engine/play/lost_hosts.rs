@@ -1,6 +1,9 @@
 //! Hosts that plays have lost, and that later plays exclude.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
+
+use crate::vars::HostList;
 
 /// Reason why a host runs no more tasks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,9 +16,11 @@ pub(super) enum Lost {
 #[derive(Debug, Default)]
 pub(super) struct LostHosts {
     /// Hosts that failed or were unreachable in an earlier batch.
-    lost: HashMap<String, Lost>,
+    lost: Arc<HashMap<String, Lost>>,
     /// Hosts that are lost when the next batch begins.
     excluded: HashSet<String>,
+    /// Argument and result of the last call of [`Self::remaining`], unless `lost` has changed since.
+    remaining: Option<(HostList, HostList)>,
 }
 
 impl LostHosts {
@@ -25,21 +30,39 @@ impl LostHosts {
         lost: impl Iterator<Item = (String, Lost)>,
         excluded: impl Iterator<Item = String>,
     ) {
-        self.lost.extend(lost);
+        for (host, reason) in lost {
+            self.lost_mut().insert(host, reason);
+        }
         self.excluded.extend(excluded);
     }
 
     /// Marks excluded hosts as lost, because another batch begins.
     pub(super) fn apply_exclusions(&mut self) {
-        for host in self.excluded.drain() {
-            self.lost.entry(host).or_insert(Lost::Failed);
+        for host in std::mem::take(&mut self.excluded) {
+            self.lost_mut().entry(host).or_insert(Lost::Failed);
         }
     }
 
     /// Makes hosts available again (`meta: clear_host_errors`).
     pub(super) fn clear(&mut self, hosts: &[String]) {
-        self.lost.retain(|host, _| !hosts.contains(host));
+        self.lost_mut().retain(|host, _| !hosts.contains(host));
         self.excluded.retain(|host| !hosts.contains(host));
+    }
+
+    fn lost_mut(&mut self) -> &mut HashMap<String, Lost> {
+        self.remaining = None;
+        Arc::make_mut(&mut self.lost)
+    }
+
+    /// Returns those of a play's hosts that are not lost. Its batches share the result until another host is lost.
+    pub(super) fn remaining(&mut self, hosts: &HostList) -> HostList {
+        if let Some((_, known)) = self.remaining.as_ref().filter(|(all, _)| all.is_same(hosts)) {
+            return known.clone();
+        }
+        let lost = self.lost.clone();
+        let remaining = hosts.filtered(move |host| !lost.contains_key(host));
+        self.remaining = Some((hosts.clone(), remaining.clone()));
+        remaining
     }
 
     pub(super) fn contains(&self, host: &str) -> bool {
@@ -63,6 +86,19 @@ impl LostHosts {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn remaining_hosts_are_shared_until_one_is_lost() {
+        let mut hosts = LostHosts::default();
+        let all = HostList::new(&["a", "b"].map(str::to_owned));
+        let before = hosts.remaining(&all);
+        hosts.add([].into_iter(), [].into_iter());
+        assert!(hosts.remaining(&all).is_same(&before));
+
+        hosts.add([("a".to_owned(), Lost::Failed)].into_iter(), [].into_iter());
+        assert_eq!(hosts.remaining(&all).to_vec(), ["b"]);
+        assert_eq!(before.to_vec(), ["a", "b"]);
+    }
 
     #[test]
     fn excluded_host_is_lost_in_the_next_batch() {

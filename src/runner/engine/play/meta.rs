@@ -94,7 +94,7 @@ async fn run_action(
         MetaAction::RepeatPlaybook => batch.run.repeats.store(true, Ordering::Relaxed),
         MetaAction::ClearHostErrors => {
             batch.hosts.clear_errors();
-            batch.run.lost().clear(&batch.active_play.hosts);
+            batch.run.lost().clear(&batch.active_play.hosts.to_vec());
         }
         MetaAction::ClearFacts => {
             for host in batch.hosts.names.clone() {

@@ -35,6 +35,7 @@ use super::task::keywords::is_check_mode;
 use crate::events::Event;
 use crate::journal::{self, Record};
 use crate::playbook::{Play, Tasks, serial};
+use crate::vars::HostList;
 use batch::{ActivePlay, Batch};
 use batch_hosts::End;
 use batches::Batches;
@@ -94,8 +95,9 @@ async fn run_play(run: &Run, play: &Play) -> Result<PlayResult, Stop> {
     let strategy = Strategy::new(services, play, &scope)?;
     // Lost hosts keep their places in the batches, as in Ansible.
     let sizes = hosts::batch_sizes(services, play, &scope, hosts.len())?;
+    let mut batches = Batches::new(serial::batches(&hosts, &sizes));
+    let hosts = HostList::new(&hosts);
     let active_play = ActivePlay { run, play, name: name.clone(), hosts, answers, strategy };
-    let mut batches = Batches::new(serial::batches(&active_play.hosts, &sizes));
     while let Some(batch) = batches.next(services, &name).await? {
         run.lost().apply_exclusions();
         let size = batch.len();

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use indexmap::IndexSet;
 
 use super::batch::{Batch, Position};
-use super::host_state::HostState;
 use super::run::Stop;
 use super::vars_files;
 use crate::engine::settings::Settings;
@@ -20,8 +19,7 @@ impl Batch<'_> {
         self.scope_with(host, task, position, &self.vars())
     }
 
-    /// Like [`Self::scope`], for many hosts: `vars` are the variables that they share, whose size
-    /// grows with the number of hosts.
+    /// Like [`Self::scope`], for many hosts: `vars` are the variables that they share.
     pub(super) fn scope_with(
         &self,
         host: &str,
@@ -60,17 +58,15 @@ impl Batch<'_> {
     }
 
     pub(super) fn vars(&self) -> Arc<BatchVars> {
-        let alive = |host: &&String| {
-            // Earlier plays may have lost hosts that have no state in this one.
-            self.hosts.states.get(host) == HostState::Active && !self.run.lost().contains(host)
-        };
+        // Earlier plays and batches may have lost hosts, which have no state in this one.
+        let remaining = self.run.lost().remaining(&self.active_play.hosts);
         Arc::new(BatchVars {
             of_play: true,
             play_name: self.active_play.name.clone(),
             playbook_dir: self.play.directory().display().to_string(),
-            play_hosts: self.active_play.hosts.iter().filter(alive).cloned().collect(),
+            play_hosts: self.hosts.states.active(&remaining),
             play_hosts_all: self.active_play.hosts.clone(),
-            batch: self.batch_hosts.iter().filter(alive).cloned().collect(),
+            batch: self.hosts.states.active(&self.batch_hosts),
             role_names: self.roles.named.iter().map(|role| role.body.name.clone()).collect(),
             dependent_role_names: self
                 .roles

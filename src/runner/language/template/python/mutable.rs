@@ -14,7 +14,7 @@ use minijinja::value::{Enumerator, Object, ObjectRepr, ValueKind};
 use super::call::Call;
 use super::methods;
 use crate::template::python;
-use crate::template::{TemplateError, Value};
+use crate::template::{NameList, TemplateError, Value};
 
 /// Returns a mutable copy of a list or dictionary. Returns other values (tuples, lazy maps,
 /// undefined values) unchanged.
@@ -23,9 +23,7 @@ pub(crate) fn mutable(call: &mut Call) -> Result<Value, TemplateError> {
     let copy = match value.kind() {
         _ if value.downcast_object_ref::<List>().is_some() => value.clone(),
         _ if is_stored(value) && call.state.lookup(IS_CHANGING).is_some() => deep_copy(value, 0)?,
-        ValueKind::Seq if value.downcast_object_ref::<Vec<Value>>().is_some() => {
-            List::value(python::items(value)?)
-        }
+        ValueKind::Seq if is_stored(value) => List::value(python::items(value)?),
         // The sum of two lists.
         ValueKind::Iterable => List::value(python::items(value)?),
         ValueKind::Map if value.downcast_object_ref::<IndexMap<Value, Value>>().is_some() => {
@@ -80,6 +78,7 @@ impl Object for Variables {
 /// Returns true for an immutable list or dictionary that is not lazy.
 fn is_stored(value: &Value) -> bool {
     value.downcast_object_ref::<Vec<Value>>().is_some()
+        || value.downcast_object_ref::<NameList>().is_some()
         || value.downcast_object_ref::<IndexMap<Value, Value>>().is_some()
 }
 
