@@ -83,6 +83,13 @@ SHAPES = [
         )
         for hosts in GROWTH
     ),
+    *(
+        Shape(
+            f"groups{hosts}", f"conditions on lists of hosts for {hosts:,} hosts", [work.Membership()],
+            hosts=hosts, without=ONLY_KUP_PLAY,
+        )
+        for hosts in GROWTH
+    ),
     Shape(
         "output100m", "100 MB of a host's output", [work.Output()], hosts=1,
         without={"B": "12 GB of memory after nine minutes", "C": "as B", "D": "takes minutes"},

@@ -135,6 +135,27 @@ class Resolve:
         return f"echo {{dest}}/name{n}\n"
 
 
+class Membership:
+    """A task with conditions on `groups` and `ansible_play_hosts`."""
+
+    def ansible(self, n):
+        return textwrap.dedent(f"""\
+            - name: membership {n}
+              debug:
+                msg: "{{{{ ansible_play_hosts.index(inventory_hostname) }}}}"
+              when:
+                - inventory_hostname in groups['all']
+                - inventory_hostname in ansible_play_hosts
+                - inventory_hostname != ansible_play_hosts | first
+            """)
+
+    def pyinfra(self, n):
+        return ""
+
+    def shell(self, n):
+        return ""
+
+
 class Template:
     """Renders a file of 20 lines."""
 

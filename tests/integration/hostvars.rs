@@ -32,3 +32,30 @@ fn undefined_variable_behind_hostvars_is_an_error() {
     // All variables together can still be printed.
     play("    - debug: var=hostvars.w1\n").stdout_contains("{{ addres }}").run();
 }
+
+#[test]
+fn lists_of_hosts_behave_like_other_lists() {
+    let tasks = r#"
+    - assert:
+        that:
+          - hosts == ['w1', 'w2'] and hosts | type_debug == 'list'
+          - "'w2' in hosts and 'w3' not in hosts and 1 not in hosts and 'w1' is in hosts"
+          - hosts.index('w2') == 1 and hosts[-1] == hosts | last and hosts[:1] == [hosts | first]
+          - hosts ~ '' == ['w1', 'w2'] ~ '' and hosts + ['w3'] == ['w1', 'w2', 'w3']
+          - longer == ['w1', 'w2', 'w3'] and hosts | length == 2
+      vars:
+        hosts: "{{ LIST }}"
+        longer: "{% set copy = LIST %}{% set _ = copy.append('w3') %}{{ copy }}"
+"#;
+    for list in ["groups.all", "ansible_play_hosts"] {
+        play(&tasks.replace("LIST", list)).run();
+    }
+}
+
+#[test]
+fn membership_fails_when_a_side_is_undefined() {
+    for condition in ["nope in groups.all", "nope not in group_names", "1 in nope"] {
+        let test = play(&format!("    - {{debug: {{}}, when: {condition}}}\n"));
+        test.code(2).stdout_contains("'nope' is undefined").run();
+    }
+}

@@ -11,7 +11,7 @@ use super::scope::TaskPlace;
 use super::{BatchVars, Declarations, FactCache, Layer, RunVars, StateVariable, TaskScope};
 use crate::inventory::Inventory;
 use crate::playbook::{Keywords, Role};
-use crate::template::{self, Templar, Value, Variable};
+use crate::template::{self, NameList, Templar, Value, Variable};
 
 /// Host name of scopes without a host.
 pub(crate) const NO_HOST: &str = "";
@@ -143,7 +143,7 @@ impl Manager {
         let inventory = self.inventory.read().unwrap_or_else(PoisonError::into_inner);
         let known = self.groups.read().unwrap_or_else(PoisonError::into_inner).clone();
         known.unwrap_or_else(|| {
-            let list = |hosts: Vec<String>| hosts.into_iter().collect::<Value>();
+            let list = |hosts: Vec<String>| Value::from_object(NameList::from_iter(hosts));
             let groups = inventory.groups().into_iter().map(|(name, hosts)| (name, list(hosts)));
             let groups = Value::from_pairs(groups);
             *self.groups.write().unwrap_or_else(PoisonError::into_inner) = Some(groups.clone());

@@ -4,7 +4,7 @@ use minijinja::value::ValueKind;
 
 use crate::template::python::access;
 use crate::template::python::call::{Call, Plugin};
-use crate::template::{TemplateError, Value, python};
+use crate::template::{NameList, TemplateError, Value, python};
 
 pub(crate) const FILTERS: &[Plugin] = &[
     Plugin::new("list", &["value"], list),
@@ -44,12 +44,18 @@ fn length(call: &mut Call) -> Result<Value, TemplateError> {
 }
 
 fn first(call: &mut Call) -> Result<Value, TemplateError> {
-    let first = items(call)?.into_iter().next();
+    let first = match call.value()?.downcast_object_ref::<NameList>() {
+        Some(list) => list.names().first().cloned().map(Value::from),
+        None => items(call)?.into_iter().next(),
+    };
     Ok(found(call, first, "No first item, sequence was empty."))
 }
 
 fn last(call: &mut Call) -> Result<Value, TemplateError> {
-    let last = items(call)?.pop();
+    let last = match call.value()?.downcast_object_ref::<NameList>() {
+        Some(list) => list.names().last().cloned().map(Value::from),
+        None => items(call)?.pop(),
+    };
     Ok(found(call, last, "No last item, sequence was empty."))
 }
 

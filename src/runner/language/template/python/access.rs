@@ -8,7 +8,7 @@ use super::call::{Call, Plugin, add_filters};
 use crate::template::context::{Context, LazyMap};
 use crate::template::python;
 use crate::template::syntax::rewrite;
-use crate::template::{TemplateError, Value};
+use crate::template::{NameList, TemplateError, Value};
 
 const ACCESS: &[Plugin] = &[
     Plugin::lenient(rewrite::ATTRIBUTE, &["value", "name"], attribute),
@@ -24,6 +24,7 @@ pub(crate) fn register(environment: &mut minijinja::Environment<'static>) {
     environment.add_filter(rewrite::METHOD, method);
     environment.add_filter(rewrite::CHANGE, method);
     environment.add_filter(rewrite::INVOKE, invoke);
+    environment.add_test(rewrite::MEMBER, is_member);
 }
 
 /// The expression `value.name`.
@@ -159,6 +160,26 @@ fn ordered(call: &mut Call) -> Result<Value, TemplateError> {
         ">" => ordering.is_gt(),
         _ => ordering.is_ge(),
     })))
+}
+
+/// The expression `item in container`.
+fn is_member(
+    state: &mut State<'_, '_>,
+    item: &Value,
+    container: &Value,
+) -> Result<bool, minijinja::Error> {
+    if item.is_undefined() {
+        // Fails unless it is the result of an inline `if` without `else`.
+        minijinja::tests::is_in(state, item, item)?;
+    }
+    if container.downcast_object_ref::<NameList>().is_some() {
+        return Ok(python::position(container, item)?.is_some());
+    }
+    if container.as_str().is_none() && container.as_object().is_none() && !container.is_undefined()
+    {
+        return Err(TemplateError::new("cannot perform a containment check on this value").into());
+    }
+    minijinja::tests::is_in(state, item, container)
 }
 
 /// The expression `'%s' % arguments`.

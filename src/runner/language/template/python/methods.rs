@@ -305,7 +305,7 @@ fn on_list(
 ) -> Result<Option<Value>, TemplateError> {
     Ok(Some(match (method, arguments) {
         ("index", [item]) => {
-            let found = python::items(value)?.iter().position(|found| found == item);
+            let found = python::position(value, item)?;
             Value::from(found.ok_or_else(|| {
                 TemplateError::new(format!("{} is not in list", python::repr(item)))
             })?)

@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use minijinja::value::{Enumerator, Object, ObjectRepr, Tuple, ValueKind};
 
-use super::{TemplateError, Value};
+use super::{NameList, TemplateError, Value};
 use crate::source::{Node, SourceFile, Span, Yaml, literal};
 use kup_host::limits::MAX_VALUES;
 pub(super) use kup_host::python_text::{float, quoted};
@@ -318,7 +318,15 @@ pub(super) fn contains(container: &Value, item: &Value) -> Result<bool, Template
         (ValueKind::Map, _) => {
             !container.get_item(item).map_err(|error| convert_error(&error))?.is_undefined()
         }
-        _ => items(container)?.contains(item),
+        _ => position(container, item)?.is_some(),
+    })
+}
+
+/// Returns the position of the first item of a list that is equal to this one.
+pub(super) fn position(list: &Value, item: &Value) -> Result<Option<usize>, TemplateError> {
+    Ok(match list.downcast_object_ref::<NameList>() {
+        Some(names) => item.as_str().and_then(|name| names.position(name)),
+        None => items(list)?.iter().position(|found| found == item),
     })
 }
 

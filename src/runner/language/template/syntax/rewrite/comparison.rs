@@ -1,17 +1,19 @@
-//! Comparisons with Python's order.
+//! Comparisons with Python's order, and the operator `in`.
 
-use super::ORDERED;
+use std::ops::Range;
+
 use super::writer::Writer;
+use super::{MEMBER, ORDERED};
 
-/// A comparison `a < b` that is being written. Python cannot compare strings with numbers, but
+/// A comparison such as `a < b` or `a in b` that is being written. Python cannot compare strings with numbers, but
 /// minijinja can, so a filter does the comparison.
 #[derive(Default)]
 pub(super) struct Comparison {
     /// Offset of the left side in the output.
     start: usize,
-    /// The operator, and the offset of the right side.
-    operator: Option<(&'static str, usize)>,
-    /// Set for chained comparisons and those without an order. minijinja evaluates these itself.
+    /// The first word of the operator, and the operator's place in the output.
+    operator: Option<(&'static str, Range<usize>)>,
+    /// Set for chained comparisons and for equality. minijinja evaluates these itself.
     pub chained: bool,
 }
 
@@ -21,22 +23,38 @@ impl Comparison {
         Self { start, ..Self::default() }
     }
 
-    pub(super) fn order(&mut self, writer: &mut Writer<'_>, out: &mut String) {
-        let operator = ["<=", ">=", "<", ">"].into_iter().find(|name| writer.word(0) == Some(name));
+    /// Writes the operator.
+    pub(super) fn operator(&mut self, writer: &mut Writer<'_>, out: &mut String) {
+        let words = ["<=", ">=", "<", ">", "in", "not"];
+        let word = words.into_iter().find(|word| writer.word(0) == Some(word));
         self.chained |= self.operator.is_some();
+
         writer.copy(out);
-        self.operator = operator.map(|operator| (operator, out.len()));
+        let start = out.len() - word.map_or(0, str::len);
+        if word == Some("not") {
+            writer.copy(out);
+        }
+        self.operator = word.map(|word| (word, start..out.len()));
     }
 
-    /// Wraps both sides in the filter after the right one has been written.
+    /// Wraps both sides in the filter or test after the right one has been written.
     pub(super) fn end(&self, out: &mut String) {
-        let Some((operator, right)) = self.operator.filter(|_| !self.chained) else { return };
-        let right = out.split_off(right);
-        let left = out.split_off(self.start);
-        let left = left.strip_suffix(operator).unwrap_or(&left);
+        let Some((word, place)) = self.operator.as_ref().filter(|_| !self.chained) else { return };
+        let (left, right) = (&out[self.start..place.start], &out[place.end..]);
         let bare = left.trim_start();
         let gap = &left[..left.len() - bare.len()];
         let bare = bare.trim_end_matches(' ');
-        out.push_str(&format!("{gap}(({bare})|{ORDERED}('{operator}',{right}))"));
+
+        // A literal is short, and minijinja reports a missing side.
+        let is_plain = bare.is_empty()
+            || right.trim_start().chars().next().is_none_or(|first| "['\"".contains(first));
+        let lines = "\n".repeat(out[place.clone()].matches('\n').count());
+        let rewritten = match *word {
+            "in" | "not" if is_plain => return,
+            "in" => format!("{gap}(({bare}) is {MEMBER}({right}))"),
+            "not" => format!("{gap}(({bare}) is not {MEMBER}({lines}{right}))"),
+            _ => format!("{gap}(({bare})|{ORDERED}('{word}',{right}))"),
+        };
+        out.replace_range(self.start.., &rewritten);
     }
 }

@@ -3,6 +3,7 @@
 //! - `a.b`, `a['b']`, `a[1:]` and `a.b()` become internal filters
 //!   ([`access`](crate::template::python::access)): an attribute of an undefined value is
 //!   undefined, and only using it is an error.
+//! - `a in b` becomes an internal test, which finds a host in a group without reading the other hosts.
 //! - `ansible.builtin.combine` becomes `combine`.
 //! - `{% for a in b %}` also iterates over a list that is written as a string.
 //! - `a | own(b)` becomes `a | __plugin('own', b)` if no such filter is built in.
@@ -32,6 +33,7 @@ pub(crate) const PERCENT: &str = "__percent";
 pub(crate) const MUTABLE: &str = "__mutable";
 pub(crate) const DIFFERENCE: &str = "__difference";
 pub(crate) const ORDERED: &str = "__ordered";
+pub(crate) const MEMBER: &str = "__member";
 pub(crate) const ITERATED: &str = "__iterated";
 /// Prefix of a named argument that its call already has. minijinja would take the last one.
 pub(crate) const REPEATED: &str = "__repeated_";
@@ -307,6 +309,13 @@ mod tests {
         assert_eq!(expression("1 < n < 10"), "1 < n < 10");
         assert_eq!(expression("a == b"), "a == b");
         assert_eq!(expression("f(x=a > b)"), "f(x=((a)|__ordered('>', b)))");
+    }
+
+    #[test]
+    fn membership_becomes_a_test() {
+        assert_eq!(expression("not a in b or c"), "not ((a) is __member( b)) or c");
+        assert_eq!(expression("a ~ b not in c"), "((a ~ b) is not __member( c))");
+        assert_eq!(expression("a in b == c"), "a in b == c");
     }
 
     #[test]

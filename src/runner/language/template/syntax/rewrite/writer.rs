@@ -256,11 +256,17 @@ impl<'a> Writer<'a> {
                     }
                     self.named(Role::Test, &mut out);
                 }
-                (Some(TokenKind::Name), "in") | (Some(TokenKind::Symbol), "==" | "!=") => {
+                (Some(TokenKind::Name), "in") => operand.operator(self, &mut out),
+                (Some(TokenKind::Name), "not") if self.word(1) == Some("in") => {
+                    operand.operator(self, &mut out);
+                }
+                (Some(TokenKind::Symbol), "==" | "!=") => {
                     operand.chained = true;
                     self.copy(&mut out);
                 }
-                (Some(TokenKind::Symbol), "<" | ">" | "<=" | ">=") => operand.order(self, &mut out),
+                (Some(TokenKind::Symbol), "<" | ">" | "<=" | ">=") => {
+                    operand.operator(self, &mut out)
+                }
                 (Some(TokenKind::Name), "and" | "or" | "not" | "if" | "else")
                 | (Some(TokenKind::Symbol), "," | ":" | "=") => {
                     operand.end(&mut out);
