@@ -3,6 +3,7 @@
 mod conformance;
 mod files;
 mod robust;
+mod sizes;
 
 use std::path::Path;
 use std::sync::Arc;

@@ -24,6 +24,7 @@ mod plugins;
 mod python;
 mod recursion;
 mod rendering;
+mod size;
 mod syntax;
 mod templar;
 mod tests;

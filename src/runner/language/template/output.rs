@@ -5,46 +5,31 @@ use std::cell::RefCell;
 use minijinja::value::ValueKind;
 
 use super::context::Context;
-use super::{TemplateError, Value, python};
+use super::{TemplateError, Value, python, size};
 
-/// Completes a result: evaluates its iterators and rejects undefined values.
+/// Completes a result: evaluates its iterators and rejects undefined values and those that are too large.
 pub(super) fn finished(value: Value) -> Result<Value, TemplateError> {
+    // A copy would no longer show which parts are repeated.
+    if size::check(&value)?.is_finished {
+        return Ok(value);
+    }
     match value.kind() {
         ValueKind::Undefined => Err(TemplateError::undefined("a value is undefined")),
         ValueKind::Invalid => python::valid(value).map_err(|error| python::convert_error(&error)),
         ValueKind::Iterable => finished(Value::from(python::items(&value)?)),
         ValueKind::Seq if value.downcast_object_ref::<Vec<Value>>().is_some() => {
-            let items = python::items(&value)?;
-            if items.iter().any(needs_finish) {
-                return Ok(Value::from(
-                    items.into_iter().map(finished).collect::<Result<Vec<_>, _>>()?,
-                ));
-            }
-            Ok(value)
+            let items = python::items(&value)?.into_iter().map(finished);
+            items.collect::<Result<Vec<_>, _>>().map(Value::from)
         }
         ValueKind::Map
             if value.downcast_object_ref::<indexmap::IndexMap<Value, Value>>().is_some() =>
         {
-            let entries = python::entries(&value)?;
-            if entries.iter().any(|(_, item)| needs_finish(item)) {
-                let entries = entries.into_iter().map(|(key, item)| Ok((key, finished(item)?)));
-                return Ok(Value::from_pairs(entries.collect::<Result<Vec<_>, TemplateError>>()?));
-            }
-            Ok(value)
+            let entries = python::entries(&value)?.into_iter();
+            let entries = entries.map(|(key, item)| Ok((key, finished(item)?)));
+            entries.collect::<Result<Vec<_>, TemplateError>>().map(Value::from_pairs)
         }
         _ => Ok(value),
     }
-}
-
-fn needs_finish(value: &Value) -> bool {
-    matches!(
-        value.kind(),
-        ValueKind::Undefined
-            | ValueKind::Invalid
-            | ValueKind::Iterable
-            | ValueKind::Seq
-            | ValueKind::Map
-    )
 }
 
 /// Values that a template has printed.

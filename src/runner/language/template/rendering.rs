@@ -191,7 +191,7 @@ impl Piece<'_> {
         let text = String::from_utf8_lossy(&written.bytes).into_owned();
         // A value that contains itself can only be printed.
         let is_whole =
-            |value: &Value| python::text(value) == text && python::check_depth(value, 0).is_ok();
+            |value: &Value| python::text(value) == text && python::check_writable(value).is_ok();
         Ok(only.filter(is_whole).unwrap_or_else(|| Value::from(text)))
     }
 

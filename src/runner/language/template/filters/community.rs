@@ -11,7 +11,7 @@ use super::regex::{Flags, compile};
 use crate::template::python::access;
 use crate::template::python::call::{Call, Plugin};
 use crate::template::tests::versions::loose;
-use crate::template::{TemplateError, Value, python};
+use crate::template::{TemplateError, Value, python, size};
 
 pub(super) const FILTERS: &[Plugin] = &[
     Plugin::new("dict_kv", &["value", "key"], |call| {
@@ -289,6 +289,7 @@ fn get_path(call: &mut Call) -> Result<Value, TemplateError> {
 fn to_paths(call: &mut Call) -> Result<Value, TemplateError> {
     let mut found = Vec::new();
     let name = call.text_or("prepend", "");
+    size::check(call.value()?)?;
     collect_paths(call.value()?, &name, 0, &mut found)?;
     let found = Value::from_pairs(found);
     Ok(if call.truth("wantlist", false) { Value::from(vec![found]) } else { found })

@@ -6,7 +6,7 @@ use minijinja::value::ValueKind;
 use super::lists;
 use crate::template::python::access;
 use crate::template::python::call::{Call, Plugin};
-use crate::template::{TemplateError, Value, python};
+use crate::template::{TemplateError, Value, python, size};
 
 pub(crate) const FILTERS: &[Plugin] = &[
     Plugin::lenient("items", &["value"], items),
@@ -79,6 +79,9 @@ fn combine(call: &mut Call) -> Result<Value, TemplateError> {
     let mut dictionaries = dictionaries.into_iter().map(written);
     let Some(mut result) = dictionaries.next() else { return Ok(value_of(Map::new())) };
     for next in dictionaries {
+        if recursive {
+            size::check(&next)?;
+        }
         result = merged(&result, &next, recursive, merge)?;
     }
     Ok(result)

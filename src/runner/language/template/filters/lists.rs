@@ -4,7 +4,7 @@ use minijinja::value::ValueKind;
 
 use crate::template::python::access;
 use crate::template::python::call::{Call, Plugin};
-use crate::template::{NameList, TemplateError, Value, python};
+use crate::template::{NameList, TemplateError, Value, python, size};
 
 pub(crate) const FILTERS: &[Plugin] = &[
     Plugin::new("list", &["value"], list),
@@ -282,6 +282,18 @@ pub(crate) fn flatten_into(
     levels: Option<i64>,
     skip_nulls: bool,
 ) -> Result<(), TemplateError> {
+    if levels.is_none_or(|levels| levels > 1) {
+        size::check(&Value::from(items.to_vec()))?;
+    }
+    append_flat(flat, items, levels, skip_nulls)
+}
+
+fn append_flat(
+    flat: &mut Vec<Value>,
+    items: &[Value],
+    levels: Option<i64>,
+    skip_nulls: bool,
+) -> Result<(), TemplateError> {
     for item in items {
         let null = item.is_none() || matches!(item.as_str(), Some("None" | "null"));
         if skip_nulls && null {
@@ -289,7 +301,8 @@ pub(crate) fn flatten_into(
         }
         let list = matches!(item.kind(), ValueKind::Seq | ValueKind::Iterable);
         if list && levels.is_none_or(|levels| levels >= 1) {
-            flatten_into(flat, &python::items(item)?, levels.map(|levels| levels - 1), skip_nulls)?;
+            append_flat(flat, &python::items(item)?, levels.map(|levels| levels - 1), skip_nulls)?;
+            python::check_items(flat.len())?;
         } else {
             flat.push(item.clone());
         }

@@ -5,27 +5,33 @@ use serde_json::{Map, Value as Json};
 
 use crate::source::float_to_json;
 use crate::template::python;
-use crate::template::{TemplateError, Value, is_omit};
+use crate::template::{TemplateError, Value, is_omit, size};
 
 /// Converts a value to JSON. Keys become strings as in Python's json module, omitted entries are
 /// removed, and undefined values are an error.
 pub fn to_json(value: &Value) -> Result<Json, TemplateError> {
+    size::check(value)?;
     nested_json(value, 0)
 }
 
 /// Copies a value as plain data. Like [`to_json`], but mappings keep keys that are not strings.
 pub fn to_data(value: &Value) -> Result<Value, TemplateError> {
+    size::check(value)?;
+    nested_data(value)
+}
+
+fn nested_data(value: &Value) -> Result<Value, TemplateError> {
     Ok(match value.kind() {
         ValueKind::Map => {
             let entries = python::entries(value)?.into_iter().filter(|(_, item)| !is_omit(item));
-            let entries = entries.map(|(key, item)| Ok((key, to_data(&item)?)));
+            let entries = entries.map(|(key, item)| Ok((key, nested_data(&item)?)));
             Value::from_pairs(entries.collect::<Result<Vec<_>, TemplateError>>()?)
         }
         ValueKind::Seq | ValueKind::Iterable => {
             let items = python::items(value)?.into_iter().filter(|item| !is_omit(item));
-            Value::from(items.map(|item| to_data(&item)).collect::<Result<Vec<_>, _>>()?)
+            Value::from(items.map(|item| nested_data(&item)).collect::<Result<Vec<_>, _>>()?)
         }
-        _ => from_json(&to_json(value)?),
+        _ => from_json(&nested_json(value, 0)?),
     })
 }
 
@@ -98,6 +104,7 @@ pub struct JsonStyle<'a> {
 
 /// Formats a value like Python's json module.
 pub fn write_json(value: &Value, style: &JsonStyle<'_>) -> Result<String, TemplateError> {
+    size::check(value)?;
     let mut out = String::new();
     style.write(&mut out, value, 0)?;
     Ok(out)

@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use minijinja::value::{Enumerator, Object, ObjectRepr, Tuple, ValueKind};
 
-use super::{NameList, TemplateError, Value};
+use super::{NameList, TemplateError, Value, size};
 use crate::source::{Node, SourceFile, Span, Yaml, literal};
 use kup_host::limits::MAX_VALUES;
 pub(super) use kup_host::python_text::{float, quoted};
@@ -46,8 +46,13 @@ pub(super) fn check_items(count: usize) -> Result<(), TemplateError> {
 /// `vars`.
 pub(super) const MAX_DEPTH: usize = 200;
 
-/// Returns an error if a value is nested too deeply to be written.
-pub(super) fn check_depth(value: &Value, depth: usize) -> Result<(), TemplateError> {
+/// Returns an error if a value is too large or nested too deeply to be written.
+pub(super) fn check_writable(value: &Value) -> Result<(), TemplateError> {
+    size::check(value)?;
+    check_depth(value, 0)
+}
+
+fn check_depth(value: &Value, depth: usize) -> Result<(), TemplateError> {
     if depth > MAX_DEPTH {
         return Err(TemplateError::new("the value is nested too deeply"));
     }
@@ -102,7 +107,9 @@ pub fn text(value: &Value) -> String {
 /// Formats a value like Python's `repr(value)`.
 pub fn repr(value: &Value) -> String {
     let mut out = String::new();
-    write_repr(value, &mut out, 0);
+    if readable(size::check(value).map(|_| true)) {
+        write_repr(value, &mut out, 0);
+    }
     out
 }
 
@@ -122,10 +129,10 @@ pub(super) fn with_complete_texts(
 }
 
 /// Returns the content of a value, or nothing and an error for [`with_complete_texts`].
-fn readable<T>(content: Result<Vec<T>, TemplateError>) -> Vec<T> {
+fn readable<T: Default>(content: Result<T, TemplateError>) -> T {
     content.unwrap_or_else(|error| {
         UNREADABLE.with_borrow_mut(|first| *first = first.take().or(Some(error)));
-        Vec::new()
+        T::default()
     })
 }
 

@@ -5,6 +5,7 @@
 //! variables.
 
 use std::collections::HashMap;
+use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use indexmap::IndexMap;
@@ -14,7 +15,7 @@ use minijinja::value::{Enumerator, Object, ObjectRepr, ValueKind};
 use super::call::Call;
 use super::methods;
 use crate::template::python;
-use crate::template::{NameList, TemplateError, Value};
+use crate::template::{NameList, TemplateError, Value, size};
 
 /// Returns a mutable copy of a list or dictionary. Returns other values (tuples, lazy maps,
 /// undefined values) unchanged.
@@ -22,7 +23,7 @@ pub(crate) fn mutable(call: &mut Call) -> Result<Value, TemplateError> {
     let value = call.value()?;
     let copy = match value.kind() {
         _ if value.downcast_object_ref::<List>().is_some() => value.clone(),
-        _ if is_stored(value) && call.state.lookup(IS_CHANGING).is_some() => deep_copy(value, 0)?,
+        _ if is_stored(value) && call.state.lookup(IS_CHANGING).is_some() => deep_copy(value)?,
         ValueKind::Seq if is_stored(value) => List::value(python::items(value)?),
         // The sum of two lists.
         ValueKind::Iterable => List::value(python::items(value)?),
@@ -69,7 +70,7 @@ impl Object for Variables {
             return Some(original);
         }
         let copy =
-            deep_copy(&original, 0).unwrap_or_else(|error| minijinja::Error::from(error).into());
+            deep_copy(&original).unwrap_or_else(|error| minijinja::Error::from(error).into());
         locked(&self.copies).insert(name.to_owned(), copy.clone());
         Some(copy)
     }
@@ -83,17 +84,36 @@ fn is_stored(value: &Value) -> bool {
 }
 
 /// Returns a copy whose nested lists and dictionaries are mutable too.
-fn deep_copy(value: &Value, depth: usize) -> Result<Value, TemplateError> {
+fn deep_copy(value: &Value) -> Result<Value, TemplateError> {
+    size::check(value)?;
+    nested_copy(value, 0)
+}
+
+fn nested_copy(value: &Value, depth: usize) -> Result<Value, TemplateError> {
     if !is_stored(value) || depth > MAX_DEPTH {
         return Ok(value.clone());
     }
     if value.kind() == ValueKind::Seq {
-        let items = python::items(value)?.into_iter().map(|item| deep_copy(&item, depth + 1));
+        let items = python::items(value)?.into_iter().map(|item| nested_copy(&item, depth + 1));
         return items.collect::<Result<_, _>>().map(List::value);
     }
     let entries = python::entries(value)?.into_iter();
-    let entries = entries.map(|(key, item)| Ok((key, deep_copy(&item, depth + 1)?)));
+    let entries = entries.map(|(key, item)| Ok((key, nested_copy(&item, depth + 1)?)));
     entries.collect::<Result<_, _>>().map(Dictionary::value)
+}
+
+/// Returns the address of a mutable list or dictionary.
+pub(crate) fn address(value: &Value) -> Option<usize> {
+    let list = value.downcast_object_ref::<List>().map(|list| std::ptr::from_ref(list).addr());
+    list.or_else(|| Some(std::ptr::from_ref(value.downcast_object_ref::<Dictionary>()?).addr()))
+}
+
+/// Prints a collection for minijinja's operator `~`, unless it is too large.
+fn render(collection: Value, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    match python::readable(size::check(&collection).map(|_| true)) {
+        true => fmt::Display::fmt(&collection, f),
+        false => Ok(()),
+    }
 }
 
 /// Number of items whose immutable collections count for the depth of a list or dictionary.
@@ -177,6 +197,11 @@ impl Object for List {
         Enumerator::Values(locked(&self.0).clone())
     }
 
+    fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let items = locked(&self.0).clone();
+        render(Value::from(items), f)
+    }
+
     fn call_method(
         self: &Arc<Self>,
         _: &mut State<'_, '_>,
@@ -188,7 +213,7 @@ impl Object for List {
             ("extend", [more]) => python::items(more)?,
             _ => Vec::new(),
         };
-        let place_of = Arc::as_ptr(self).cast();
+        let place_of = Arc::as_ptr(self).addr();
         refuse_circle(place_of, if method == "extend" { &more } else { arguments })?;
         let mut items = locked(&self.0);
         match (method, arguments) {
@@ -236,7 +261,8 @@ impl Object for List {
 }
 
 /// Rejects values that contain the collection itself, because iterating over it would not end.
-fn refuse_circle(place: *const (), new: &[Value]) -> Result<(), TemplateError> {
+fn refuse_circle(place: usize, new: &[Value]) -> Result<(), TemplateError> {
+    new.iter().try_for_each(|value| size::check(value).map(drop))?;
     match new.iter().any(|value| contains(value, place, 0)) {
         true => Err(TemplateError::new("a list or dictionary cannot contain itself")),
         false => Ok(()),
@@ -245,11 +271,8 @@ fn refuse_circle(place: *const (), new: &[Value]) -> Result<(), TemplateError> {
 
 /// Returns whether a value contains the collection at this address. Values that are nested too
 /// deeply count as cyclic.
-fn contains(value: &Value, place: *const (), depth: usize) -> bool {
-    let list = value.downcast_object_ref::<List>().map(|list| std::ptr::from_ref(list).cast());
-    let own = list.or_else(|| {
-        value.downcast_object_ref::<Dictionary>().map(|map| std::ptr::from_ref(map).cast())
-    });
+fn contains(value: &Value, place: usize, depth: usize) -> bool {
+    let own = address(value);
     if own == Some(place) || depth > MAX_DEPTH {
         return true;
     }
@@ -295,6 +318,11 @@ impl Object for Dictionary {
         Enumerator::Values(locked(&self.0).keys().cloned().collect())
     }
 
+    fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let entries = locked(&self.0).clone();
+        render(Value::from_pairs(entries), f)
+    }
+
     fn call_method(
         self: &Arc<Self>,
         _: &mut State<'_, '_>,
@@ -306,7 +334,7 @@ impl Object for Dictionary {
             _ => Vec::new(),
         };
         let new: Vec<Value> = more.iter().map(|(_, value)| value.clone()).collect();
-        let place_of = Arc::as_ptr(self).cast();
+        let place_of = Arc::as_ptr(self).addr();
         refuse_circle(place_of, if method == "update" { &new } else { arguments })?;
         let mut entries = locked(&self.0);
         match (method, arguments) {

@@ -206,7 +206,7 @@ fn map_templates<E>(
     value: Value,
     replace: &mut dyn FnMut(&str) -> Result<Value, E>,
 ) -> Result<Value, E> {
-    if !has_string(&value, &has_tag) || python::check_depth(&value, 0).is_err() {
+    if !has_string(&value, &has_tag) || python::check_writable(&value).is_err() {
         return Ok(value);
     }
     match (value.as_str(), value.kind()) {

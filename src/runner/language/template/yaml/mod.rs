@@ -50,7 +50,7 @@ impl Default for Style {
 
 /// Formats a value as a YAML document.
 pub fn dump(value: &Value, style: &Style) -> Result<String, TemplateError> {
-    python::check_depth(value, 0)?;
+    python::check_writable(value)?;
     let shared = if style.anchors { Shared::new(value, style.sorted)? } else { Shared::default() };
     let mut emitter = Emitter { style, shared, out: String::new(), column: 0 };
     let top = NodeContext { indent: None, in_list: false, flow: style.flow_always, key: false };
