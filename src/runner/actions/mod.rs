@@ -57,6 +57,9 @@ pub use registry::{OnController, Runner};
 pub use session::{Hosts, Session};
 pub use undo::Undo;
 
+/// Key in the result of a failed item after which its loop runs no others.
+pub(crate) const LAST_ITEM: &str = "_ansible_last_item";
+
 /// The runner's actions. To add an action, declare it above and add it here.
 pub static ACTIONS: &[Spec<OnController>] = &[
     spec::<add_host::AddHost>(),

@@ -5,9 +5,10 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 
 use super::{
-    Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Quirks, Repeat,
+    Action, ClusterEffect, Context, Declaration, Effect, Error, Failure, LAST_ITEM, Locking,
+    Outcome, Quirks, Repeat,
 };
-use crate::template::{self, Variable};
+use crate::template::{self, Value, Variable};
 
 /// Sets variables of the host; each argument becomes a variable.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -41,7 +42,10 @@ impl Action for SetFact {
                 )));
             }
             let mut value = match context.rendered.get_attr(written) {
-                Ok(rendered) if !rendered.is_undefined() => template::to_data(&rendered)?,
+                Ok(rendered) if !rendered.is_undefined() => {
+                    check_growth(context, &name, &rendered)?;
+                    template::to_data(&rendered)?
+                }
                 _ => template::from_json(json),
             };
             if !keeps_words(context) {
@@ -60,6 +64,12 @@ impl Action for SetFact {
         }
         Ok(Outcome::default().with("ansible_facts", facts))
     }
+}
+
+/// Fails if the variable keeps doubling. The other items of a loop would only fail in the same way.
+fn check_growth(context: &Context, name: &str, value: &Value) -> Result<(), Failure> {
+    let checked = context.templar.growth().check(&context.host, name, value);
+    checked.map_err(|error| Failure::from(error.at(context.span.as_ref())).with(LAST_ITEM, true))
 }
 
 /// Returns false if words such as `no` become booleans, as in ansible-core 2.18 without native types: if the playbook

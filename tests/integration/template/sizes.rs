@@ -83,3 +83,29 @@ fn variables_of_5000_hosts_are_accepted() {
     let test = Test::new().file("group_vars/all.yml", "ports: [1, 2, 3]");
     test.playbook(play).args("-i w[1:5000],").run();
 }
+
+fn set_in_a_loop(first: &str, next: &str) -> Test {
+    Test::new().playbook(&format!(
+        "- hosts: localhost
+  gather_facts: false
+  vars: {{v: {first}}}
+  tasks:
+    - set_fact: {{v: \"{{{{ {next} }}}}\"}}
+      loop: '{{{{ range(22) }}}}'
+"
+    ))
+}
+
+#[test]
+fn fact_that_keeps_doubling_is_refused() {
+    for (first, next) in [("[1]", "[v, v]"), ("[1]", "v + v"), ("abcdefgh", "v * 2")] {
+        let test = set_in_a_loop(first, next).code(2);
+        let output = test.stderr_contains("site.yml:5").run();
+        assert_eq!(output.stdout.matches("cannot set 'v': it is too large").count(), 1, "{next}");
+    }
+}
+
+#[test]
+fn large_fact_is_accepted_when_it_grows_steadily() {
+    set_in_a_loop("''", "v ~ 'x' * 200000").run();
+}

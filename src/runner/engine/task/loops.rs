@@ -10,7 +10,7 @@ use super::fact_modules::GATHERED;
 use super::invocation::ENDS_LOOP;
 use super::keywords::{DELEGATE_FACTS, render_number, render_value};
 use super::{HostTask, Item, ItemOutcome, TaskOutcome, source_text, with_host};
-use crate::actions::{Effect, Failure};
+use crate::actions::{Effect, Failure, LAST_ITEM};
 use crate::engine::result::{self, Result as TaskResult};
 use crate::events::{Event, HostResult, Status};
 use crate::playbook::{Loop, LoopControl, Statement};
@@ -262,6 +262,7 @@ impl HostTask<'_> {
                 (finished.result, finished.resumed) = (outcome.result, false);
                 return None;
             }
+            let is_last = outcome.result.shift_remove(LAST_ITEM).is_some();
             self.add_item_variables(&mut outcome.result, control, index, item, &locals);
             new_variables = outcome.effects.iter().flat_map(Effect::variables).collect();
             if let Some(name) = &self.task.register {
@@ -289,8 +290,8 @@ impl HostTask<'_> {
             let is_ended = self.is_loop_ended(&result, &scope);
             results.push(result);
             match is_ended {
-                Ok(false) => {}
-                Ok(true) => break,
+                Ok(false) if !is_last => {}
+                Ok(_) => break,
                 Err(failure) => {
                     let failed = result::from_failure(failure);
                     statuses.push(self.status(&failed, &dynamic));

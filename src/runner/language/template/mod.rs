@@ -13,6 +13,7 @@ mod file;
 mod file_vars;
 mod filters;
 mod globals;
+mod growth;
 mod layers;
 mod legacy;
 mod lookups;

@@ -13,6 +13,7 @@ use serde_json::Value as Json;
 use super::compiled::{Cache, Compiled};
 use super::context::{Context, LazyMap};
 use super::file::with_trailing_lines;
+use super::growth::Growth;
 use super::output::format_value;
 use super::python::{access, methods};
 use super::rendering::Piece;
@@ -112,6 +113,7 @@ struct Inner {
     expressions: Cache,
     warnings: Mutex<Warnings>,
     counterparts: Counterparts,
+    growth: Growth,
     /// Set when a template that may have another one in a quoted string has been rendered.
     has_seen_quoted: AtomicBool,
 }
@@ -146,12 +148,18 @@ impl Templar {
             expressions: Cache::default(),
             warnings: Mutex::default(),
             counterparts: Counterparts::default(),
+            growth: Growth::default(),
             has_seen_quoted: AtomicBool::default(),
         }))
     }
 
     pub(super) fn counterparts(&self) -> &Counterparts {
         &self.0.counterparts
+    }
+
+    /// Returns the sizes of the variables that tasks have set.
+    pub fn growth(&self) -> &Growth {
+        &self.0.growth
     }
 
     pub(super) fn has_seen_quoted(&self) -> bool {
