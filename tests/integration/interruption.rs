@@ -128,3 +128,24 @@ fn timeout_is_reported_instead_of_the_terminated_command() {
     - assert: {that: slept is timedout}\n";
     Test::new().file("site.yml", play).args("site.yml -c local -f 20 -i w[1:20],").run();
 }
+
+/// A command that never ends while the test runs.
+const ENDLESS: &str = "touch begun; while test -e begun; do sleep 0.05; done";
+
+#[test]
+fn signal_ends_loading_with_the_status_of_an_interrupted_run() {
+    for (signal, command) in
+        [("TERM", "site.yml"), ("INT", "site.yml"), ("TERM", "run all -m ping")]
+    {
+        let test = Test::new()
+            .file("site.yml", "- hosts: all\n")
+            .executable("inventory", &format!("#!/bin/sh\n{ENDLESS}\n"));
+        let mut run = test.args(command).args("-i inventory").start();
+        run.wait_until("the inventory is read", || test.path("begun").exists());
+        run.signal(signal);
+
+        let output = run.end();
+        assert_eq!(output.code, Some(99), "{output}");
+        assert!(output.contains("interrupted before the run began"), "{output}");
+    }
+}

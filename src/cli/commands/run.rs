@@ -12,7 +12,7 @@ use crate::cli::options::completers;
 use crate::cli::options::extra_vars;
 use crate::cli::runner::list;
 use crate::cli::runner::start;
-use crate::engine::{LoadError, Prepared};
+use crate::engine::{self, LoadError, Prepared};
 use crate::report::{Callback, OutputOptions};
 use crate::settings::Config;
 
@@ -112,6 +112,7 @@ fn callback(options: &Options, config: &Config, chosen: Callback) -> Callback {
 fn prepare(options: &Options, config: &Config) -> Result<Prepared, LoadError> {
     let passwords = options.common.passwords(config)?;
     options.common.vault.install(config, options.common.list_hosts)?;
+    engine::begin_loading();
     let mut settings = options.common.settings(config, passwords)?;
     settings.task_timeout = options.task_timeout.or(settings.task_timeout);
     let extra = extra_vars::parse(&options.common.extra_vars)?;

@@ -111,6 +111,7 @@ pub(super) fn execute(
             false => options.common.passwords(&config)?,
         };
         options.common.vault.install(&config, options.is_listing())?;
+        engine::begin_loading();
         let extra = extra_vars::parse(&options.common.extra_vars)?;
         let copy = Copy::read(&options.playbooks, options.overlay.as_ref(), &extra);
         let config =
@@ -176,6 +177,7 @@ pub(super) fn execute(
     if is_rehearsal && let Some(line) = upgrade::settings::rehearsal::isolate(&prepared) {
         eprintln!("{}", textwrap::fill(&line, common.columns()));
     }
+    engine::end_loading();
     prepared.recording = record(&prepared)?;
     let output = output_options(options, &config).map_err(CommandError::new)?;
     let notifier = notifications::reporter(&prepared, is_rehearsal)?;

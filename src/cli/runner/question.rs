@@ -13,7 +13,7 @@ use crate::actions::Failure;
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::{Common, sources};
 use crate::cli::options::extra_vars;
-use crate::engine::{LoadError, Prepared};
+use crate::engine::{self, LoadError, Prepared};
 use crate::events::{EXPLANATION, Event, Status};
 use crate::exit_code;
 use crate::kubernetes::Source;
@@ -166,6 +166,7 @@ fn prepare(
 ) -> Result<Prepared, LoadError> {
     let passwords = common.passwords(config)?;
     common.vault.install(config, false)?;
+    engine::begin_loading();
     let mut settings = common.settings(config, passwords)?;
     packages::configure(&mut settings, own.packages().as_deref());
     // The variables of a copy take precedence, as they do when it runs.

@@ -13,7 +13,7 @@ mod settings;
 mod supervisor;
 mod task;
 
-pub use interrupt::hangups;
+pub use interrupt::{begin_loading, end_loading, hangups, share_signals};
 pub use load::play::{check_hosts, play_hosts, play_title, required_hosts, run_variable};
 pub use load::survey::{Survey, SurveyOptions, SurveyedFile};
 pub use load::tags::Selection;

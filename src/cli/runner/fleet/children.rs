@@ -63,6 +63,7 @@ impl Children {
             });
         }
         drop(guard);
+        crate::engine::share_signals();
         Ok(Self { shared, _runtime: runtime })
     }
 
