@@ -1,5 +1,6 @@
 //! Runs that are interrupted by a signal: running tasks end, and no other task begins.
 
+use crate::support::journal::records;
 use crate::support::run::{Output, Run};
 use crate::support::test::Test;
 
@@ -148,4 +149,60 @@ fn signal_ends_loading_with_the_status_of_an_interrupted_run() {
         assert_eq!(output.code, Some(99), "{output}");
         assert!(output.contains("interrupted before the run began"), "{output}");
     }
+}
+
+/// Interrupts a play while it renders `slow`, which creates the file `begun` and then never ends.
+fn interrupt_rendering(slow: &str, play: &str) -> Test {
+    // Each variable renders the previous one twice.
+    let previous = |n| format!("hostvars.w1.v{n}");
+    let level = |n| format!("v{}: '{{{{ {1} + {1} }}}}'\n", n + 1, previous(n));
+    let levels: String = (0..60).map(level).collect();
+    let test = Test::new()
+        .file("group_vars/all.yml", format!("slow: \"{{{{ {slow} }}}}\"\nv0: 1\n{levels}"))
+        .file("site.yml", format!("- hosts: all\n  gather_facts: false\n{play}"));
+    let mut run = test.args("site.yml -c local -i w1, --journal").start();
+    run.wait_until("the rendering has begun", || test.path("begun").exists());
+    run.signal("TERM");
+
+    let output = run.end();
+    assert_eq!(output.code, Some(99), "{output}");
+    assert!(output.contains("PLAY RECAP"), "{output}");
+    let last = records(&test.journal()).pop().expect("a record");
+    assert_eq!(last["record"], "end", "{last}");
+    test
+}
+
+const BUSY: &str = "lookup('pipe', 'touch begun') ~ v60";
+
+#[test]
+fn signal_ends_rendering_and_closes_the_journal() {
+    for play in [
+        "  tasks: [debug: {var: slow}]",
+        "  tasks: [{debug: {}, name: '{{ slow }}'}]",
+        "  strategy: free\n  tasks: [{debug: {}, name: '{{ slow }}'}]",
+        "  vars_files: ['{{ slow if inventory_hostname == \"w1\" else \"group_vars/all.yml\" }}']\n  tasks: [debug: {}]",
+    ] {
+        interrupt_rendering(BUSY, play);
+    }
+}
+
+#[test]
+fn abandoned_lookup_gives_its_task_no_result() {
+    let slow = format!("lookup('pipe', '{ENDLESS}', errors='ignore')");
+    let tasks =
+        "  tasks: [{name: write, copy: {content: 'x{{ slow }}', dest: out}, ignore_errors: true}]";
+    let test = interrupt_rendering(&slow, tasks);
+    assert!(!test.path("out").exists());
+    assert_eq!(test.begun("write", "w1"), 0);
+}
+
+#[test]
+fn running_task_renders_its_conditions_after_a_signal() {
+    let tasks = "    - shell: echo begun >> LOG; until test -e LOG.go; do sleep 0.05; done; exit 1
+      register: ended
+      failed_when: ended.rc != 1
+      run_once: true
+";
+    let (_, output) = interrupt("TERM", "", tasks);
+    assert!(output.contains("changed: [w1]"), "{output}");
 }

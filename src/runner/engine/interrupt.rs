@@ -1,8 +1,11 @@
 //! Handles Ctrl-C, SIGTERM and SIGHUP. While playbooks are loaded, a signal ends the program. In a run, the first signal lets
 //! running tasks finish and starts no new ones; the second stops the program immediately.
 
+use std::future::poll_fn;
 use std::io::{self, Write};
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::Poll;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
@@ -10,6 +13,7 @@ use tokio::sync::watch;
 use crate::events::Event;
 use crate::events::Events;
 use crate::exit_code;
+use crate::template::cancellation;
 
 /// The program's reaction to signals. A handler cannot be removed, so one listener serves all runs of a command.
 struct Listener {
@@ -91,6 +95,7 @@ impl Listener {
 
 /// Asks a run to stop. Returns whether it had been asked before.
 fn stop(sender: &watch::Sender<bool>, events: &Events) -> bool {
+    cancellation::set_requested(true);
     let again = sender.send_replace(true);
     if !again {
         let text = "stopping after the running tasks; press Ctrl-C again to stop immediately";
@@ -132,6 +137,7 @@ impl Interrupt {
         let mut listener = listener();
         listener.start()?;
 
+        cancellation::set_requested(false);
         if matches!(listener.phase, Phase::Starting { is_requested: true }) {
             stop(&sender, &events);
         }
@@ -159,6 +165,20 @@ impl Interrupt {
         // Cannot fail, because `self` holds the sender.
         let _ = state.wait_for(|requested| *requested).await;
     }
+}
+
+/// Runs work that is given up if one of its templates takes long after a signal. Returns `None` if it was.
+pub(super) async fn cancellable<F: Future>(mut work: Pin<&mut F>) -> Option<F::Output> {
+    poll_fn(|context| match cancellation::catch(|| work.as_mut().poll(context)) {
+        Some(polled) => polled.map(Some),
+        None => Poll::Ready(None),
+    })
+    .await
+}
+
+/// Runs work within [`cancellable`] that must not be given up.
+pub(super) async fn uncancellable<F: Future + Unpin>(mut work: F) -> F::Output {
+    poll_fn(|context| cancellation::prevent(|| Pin::new(&mut work).poll(context))).await
 }
 
 /// Listens for SIGHUP, which arrives when the terminal or the login session closes. Returns `None`

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Child, Command, Output, Stdio};
 
 /// Maximum size in bytes of data held in memory as one piece: the payload of a frame between the
 /// controller and an agent, and therefore also a download returned by a module and the result of a
@@ -53,7 +53,11 @@ fn too_large() -> io::Error {
 /// Runs a program, and kills it if it prints more than [`MAX_DATA`] bytes. Its error output is returned only if the
 /// caller has made it a pipe.
 pub fn output(command: &mut Command) -> io::Result<Output> {
-    let mut child = command.stdout(Stdio::piped()).spawn()?;
+    wait_with_output(command.stdout(Stdio::piped()).spawn()?)
+}
+
+/// Waits for a program that has been started, like [`output`].
+pub fn wait_with_output(mut child: Child) -> io::Result<Output> {
     let errors = child.stderr.take().map(|mut stream| {
         std::thread::spawn(move || {
             let mut kept = Vec::new();

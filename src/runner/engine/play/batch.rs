@@ -501,7 +501,7 @@ impl<'a> Batch<'a> {
             .buffer_unordered(forks.max(1));
         let mut finished = Vec::with_capacity(hosts.len());
         while let Some(outcome) = running.next().await {
-            // Hosts that had not started when the run was interrupted have no outcome.
+            // A host has no outcome if the run was interrupted before its task, or during a long template.
             let Some(outcome) = outcome else { continue };
             let extension = &self.run.services.session.extension;
             if outcome.status == Status::Changed {

@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -14,7 +15,7 @@ use super::start_at::StartAt;
 use super::stepping::Stepping;
 use super::{PlayResult, run_play};
 use crate::actions::{Conclusion, Failure, Session, Undo};
-use crate::engine::interrupt::Interrupt;
+use crate::engine::interrupt::{Interrupt, cancellable};
 use crate::engine::load::play::{play_scope, required_hosts};
 use crate::engine::load::tags::{self, Selection};
 use crate::engine::load::{self, LoadError, Prepared, vars_directory};
@@ -113,7 +114,8 @@ pub async fn run(prepared: Prepared, events: Events) -> u8 {
         () = session.extension.begin(session) => {}
         () = interrupt.wait() => {}
     }
-    let mut ended = run.run_playbooks(&playbooks).await;
+    let ended = cancellable(pin!(run.run_playbooks(&playbooks))).await;
+    let mut ended = ended.unwrap_or(Err(Stop::Interrupted));
     if let Some(name) = run.start_at.missing_task() {
         let text = format!(
             "No matching task \"{name}\" found. Note: --start-at-task can only follow static includes."

@@ -1,11 +1,13 @@
 //! Strategies: the order in which the hosts of a batch run its tasks.
 
+use std::pin::pin;
 use std::sync::Arc;
 
 use futures::StreamExt;
 
 use super::batch::Batch;
 use super::run::Stop;
+use crate::engine::interrupt::cancellable;
 use crate::engine::services::Services;
 use crate::engine::task::keywords;
 use crate::engine::task::keywords::{ANY_ERRORS_FATAL, BooleanKeyword, RUN_ONCE};
@@ -86,8 +88,8 @@ pub(super) async fn run(strategy: Strategy, batch: &mut Batch<'_>) -> Result<(),
     }
     let singles: Vec<_> = batch.hosts.names.iter().map(|host| batch.for_host(host)).collect();
     let mut running = futures::stream::iter(singles.into_iter().map(async |mut single| {
-        let ran = single.run_sections().await;
-        (single, ran)
+        let ran = cancellable(pin!(single.run_sections())).await;
+        (single, ran.unwrap_or(Err(Stop::Interrupted)))
     }))
     .buffer_unordered(at_once);
     let mut ended = Ok(());

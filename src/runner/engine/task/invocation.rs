@@ -13,7 +13,7 @@ use super::{skipped_result, versions};
 use crate::actions::{self, Context, Failure, OnController, Runner, hinted};
 use crate::binary;
 use crate::engine::catalogue;
-use crate::engine::interrupt::Interrupt;
+use crate::engine::interrupt::{Interrupt, uncancellable};
 use crate::engine::result::{self, Result as TaskResult};
 use crate::engine::services::Services;
 use crate::journal::Interruption;
@@ -21,7 +21,7 @@ use crate::playbook::{Statement, Task, normalise};
 use crate::source::{Node, Yaml};
 use crate::template::{self, PackedModule, Scope, Templar, TemplateError, Value};
 use crate::transport::FileSource;
-use kup_host::module_utils::{Declaration, Repeat, Spec};
+use kup_host::module_utils::{Declaration, Locking, Repeat, Spec};
 
 /// Key in the result of an item whose failure ends the loop in ansible-core 2.18: an undefined variable in its arguments,
 /// or an error in its condition.
@@ -487,8 +487,12 @@ pub(crate) async fn run(
                     () = interrupt.wait() => Err(actions::interrupted(Interruption::User).into()),
                     () = context.session.extension.wait_for_refusal() => Err(actions::interrupted(Interruption::LockLost).into()),
                 }
-            } else {
+            } else if spec.declaration.repeat.is_harmless()
+                && spec.declaration.locking == Locking::None
+            {
                 action.await
+            } else {
+                uncancellable(action).await
             }
         }
         Invocation::Facts(modules) => return modules.run(context).await,

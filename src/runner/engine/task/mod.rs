@@ -20,12 +20,14 @@ mod skipped_result;
 mod supervision;
 mod versions;
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde_json::{Map, Value as Json, json};
 use tokio::sync::Semaphore;
 
+use super::interrupt::cancellable;
 use super::services::Services;
 use crate::actions::{self, Context, Effect, Failure, Milestone};
 use crate::engine::result::{self, Result as TaskResult};
@@ -176,7 +178,11 @@ impl HostTask<'_> {
         self.services.events.emit(Event::HostStarted { task: self.info.clone(), host });
         let started = Instant::now();
         let scope: Arc<dyn Scope> = Arc::new(self.scope.clone());
-        let outcome = self.run_unless_retired(&scope).await;
+        let Some(outcome) = cancellable(pin!(self.run_unless_retired(&scope))).await else {
+            let (task, host) = (&self.info.name, self.scope.host());
+            self.services.warn(format!("stopped rendering a template of '{task}' for {host}"));
+            return None;
+        };
         Some(TaskOutcome { duration: started.elapsed(), ..outcome })
     }
 

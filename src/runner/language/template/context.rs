@@ -12,7 +12,9 @@ use minijinja::value::{Enumerator, Object};
 use super::python::mutable;
 use super::versions::comparison;
 use super::versions::origins::Written;
-use super::{Scope, Templar, TemplateError, Value, Variable, Version, fact_words, from_json};
+use super::{
+    Scope, Templar, TemplateError, Value, Variable, Version, cancellation, fact_words, from_json,
+};
 use crate::secret;
 use crate::source::{Node, Span, Yaml};
 
@@ -326,6 +328,7 @@ impl Object for Context {
     }
 
     fn get_value_by_str(self: &Arc<Self>, name: &str) -> Option<Value> {
+        cancellation::check();
         if name == HANDLE {
             return Some(self.as_value());
         }

@@ -4,6 +4,7 @@
 //! expressions (`syntax::tokens`) and rewrites them for minijinja (`syntax::rewrite`), which
 //! evaluates them in a `Context`. The context asks the [`Scope`] for a variable only when it is used.
 
+pub mod cancellation;
 mod check;
 mod compiled;
 mod context;

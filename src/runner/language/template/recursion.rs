@@ -24,7 +24,15 @@ pub(super) fn nested<T>(
         )));
     }
     DEPTH.set(depth + 1);
-    let rendered = with_enough_stack(render);
-    DEPTH.set(depth);
-    rendered
+    let _level = Level(depth);
+    with_enough_stack(render)
+}
+
+/// Restores the previous depth, also when the rendering is abandoned.
+struct Level(usize);
+
+impl Drop for Level {
+    fn drop(&mut self) {
+        DEPTH.set(self.0);
+    }
 }

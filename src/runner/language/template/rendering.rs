@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use minijinja::{Environment, ErrorKind};
 
+use super::cancellation::Rendering;
 use super::compiled::Program;
 use super::context::Context;
 use super::output::{self, finished};
@@ -49,6 +50,7 @@ impl Templar {
         piece: &Piece<'_>,
         context: &Arc<Context>,
     ) -> Result<Value, TemplateError> {
+        let _rendering = Rendering::begin();
         let mark = context.mark();
         let result = python::with_complete_texts(|| match (piece.program, piece.mode) {
             (Some(Program::Expression(compiled)), _) => compiled.eval(piece.variables(context)),

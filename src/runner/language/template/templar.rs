@@ -10,6 +10,7 @@ use minijinja::{AutoEscape, Environment, UndefinedBehavior};
 use regex::Regex;
 use serde_json::Value as Json;
 
+use super::cancellation::Rendering;
 use super::compiled::{Cache, Compiled};
 use super::context::{Context, LazyMap};
 use super::file::with_trailing_lines;
@@ -252,6 +253,7 @@ impl Templar {
         options: Vec<(String, Value)>,
         scope: &Arc<dyn Scope>,
     ) -> Result<Vec<Value>, TemplateError> {
+        let _rendering = Rendering::begin();
         lookups::run(name, &Context::new(self.clone(), scope.clone()), terms, options)
     }
 

@@ -1,11 +1,13 @@
 //! Lookups that run a command on this machine.
 
-use std::process::{Command, Stdio};
+use std::io;
+use std::process::{Command, Output, Stdio};
 
 use kup_host::limits;
+use rustix::process::{Pid, Signal, kill_process};
 
 use super::Request;
-use crate::template::{TemplateError, Value, python};
+use crate::template::{TemplateError, Value, cancellation, python};
 
 /// The lookup `pipe`: returns the output of each command without trailing line feeds.
 pub(super) fn pipe(request: &Request<'_>) -> Result<Vec<Value>, TemplateError> {
@@ -33,7 +35,7 @@ fn output(request: &Request<'_>, command: &str, lookup: &str) -> Result<String, 
     let failed = |reason: String| {
         TemplateError::new(format!("lookup_plugin.{lookup}({command}) returned {reason}"))
     };
-    let output = limits::output(&mut shell).map_err(|error| {
+    let output = run(&mut shell).map_err(|error| {
         TemplateError::new(format!("cannot look up {lookup}({command}): {error}"))
     })?;
     if !output.status.success() {
@@ -42,4 +44,22 @@ fn output(request: &Request<'_>, command: &str, lookup: &str) -> Result<String, 
         ));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Runs a command, and terminates it if the rendering is abandoned.
+fn run(command: &mut Command) -> io::Result<Output> {
+    let child = command.stdout(Stdio::piped()).spawn()?;
+    let _running = Running(Pid::from_child(&child));
+    cancellation::wait_for(move || limits::wait_with_output(child))
+}
+
+struct Running(Pid);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            // It may have just exited.
+            let _ = kill_process(self.0, Signal::TERM);
+        }
+    }
 }

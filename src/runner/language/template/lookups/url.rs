@@ -7,13 +7,14 @@ use kup_host::module_utils::Context;
 use kup_host::module_utils::http::{self, Follow};
 
 use super::Request;
-use crate::template::{TemplateError, Value, python};
+use crate::template::{TemplateError, Value, cancellation, python};
 
 /// Returns the lines of each response, or its whole text.
 pub(super) fn url(request: &Request<'_>) -> Result<Vec<Value>, TemplateError> {
     let mut found = Vec::new();
     for url in request.texts() {
-        let text = download(&with_options(&url, request)?)?;
+        let options = with_options(&url, request)?;
+        let text = cancellation::wait_for(move || download(&options))?;
         if request.flag("split_lines", true) {
             python::check_items(found.len() + text.lines().count())?;
             found.extend(text.lines().map(Value::from));

@@ -12,6 +12,7 @@ use serde_json::{Value as Json, json};
 
 use super::ModuleCall;
 use crate::collections::ansible_program;
+use crate::template::cancellation;
 
 /// Runs the program that standard input begins with. Requests follow it there.
 const START: &str = "import os; source = os.fdopen(os.dup(0), 'rb'); \
@@ -99,7 +100,7 @@ impl Process {
 
     /// Returns the next message, if it arrives in time.
     pub(super) fn poll(&mut self, limit: Duration) -> Result<Option<Message>, String> {
-        match self.output.recv_timeout(limit) {
+        match cancellation::receive(&self.output, limit) {
             Ok(Some(message)) => Ok(Some(message)),
             Ok(None) => Err("Python has answered with something that is not JSON".to_owned()),
             Err(RecvTimeoutError::Timeout) => Ok(None),

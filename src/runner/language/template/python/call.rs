@@ -10,7 +10,7 @@ use crate::template::context::Context;
 use crate::template::syntax::rewrite::{PLUGIN, REPEATED, Role, short_name};
 use crate::template::versions::comparison::refuse_trial;
 use crate::template::{TemplateError, Value};
-use crate::template::{legacy, python};
+use crate::template::{cancellation, legacy, python};
 
 /// Implementation of a filter, test or function.
 pub(crate) type Function = fn(&mut Call<'_, '_, '_>) -> Result<Value, TemplateError>;
@@ -53,6 +53,7 @@ impl Plugin {
         state: &mut State<'_, '_>,
         arguments: Vec<Value>,
     ) -> Result<Value, minijinja::Error> {
+        cancellation::check();
         for value in &arguments {
             // Reading a value costs as much as creating one.
             let items = || (value.kind() == ValueKind::Seq).then(|| value.len()).flatten();

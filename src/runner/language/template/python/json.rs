@@ -4,12 +4,15 @@ use minijinja::value::ValueKind;
 use serde_json::{Map, Value as Json};
 
 use crate::source::float_to_json;
+use crate::template::cancellation::Rendering;
 use crate::template::python;
 use crate::template::{TemplateError, Value, is_omit, size};
 
 /// Converts a value to JSON. Keys become strings as in Python's json module, omitted entries are
 /// removed, and undefined values are an error.
 pub fn to_json(value: &Value) -> Result<Json, TemplateError> {
+    // It renders the variables in `hostvars`.
+    let _rendering = Rendering::begin();
     size::check(value)?;
     nested_json(value, 0)
 }

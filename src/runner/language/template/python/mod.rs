@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use minijinja::value::{Enumerator, Object, ObjectRepr, Tuple, ValueKind};
 
-use super::{NameList, TemplateError, Value, size};
+use super::{NameList, TemplateError, Value, cancellation, size};
 use crate::source::{Node, SourceFile, Span, Yaml, literal};
 use kup_host::limits::MAX_VALUES;
 pub(super) use kup_host::python_text::{float, quoted};
@@ -208,6 +208,7 @@ pub(super) fn description(value: &Value) -> String {
 /// Returns the items of a list, tuple or iterator, the keys of a map, or the characters of a
 /// string.
 pub(super) fn items(value: &Value) -> Result<Vec<Value>, TemplateError> {
+    cancellation::check();
     if value.is_none() {
         return Err(TemplateError::new("'NoneType' object is not iterable"));
     }
@@ -223,6 +224,7 @@ pub(super) fn items(value: &Value) -> Result<Vec<Value>, TemplateError> {
 
 /// Returns the keys and values of a map.
 pub(super) fn entries(value: &Value) -> Result<Vec<(Value, Value)>, TemplateError> {
+    cancellation::check();
     let pairs = (value.kind() == ValueKind::Map)
         .then(|| value.as_object().and_then(minijinja::value::DynObject::try_iter_pairs))
         .flatten()

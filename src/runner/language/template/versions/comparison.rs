@@ -28,6 +28,15 @@ thread_local! {
     static DIFFERENCES: Cell<u64> = const { Cell::new(0) };
 }
 
+/// Ends the trial when it is dropped, also when the stack is unwound.
+struct EndOfTrial;
+
+impl Drop for EndOfTrial {
+    fn drop(&mut self) {
+        TRIAL.set(Trial::None);
+    }
+}
+
 /// Returns whether this thread renders a trial.
 pub(in crate::template) fn is_trial() -> bool {
     TRIAL.get() != Trial::None
@@ -89,9 +98,8 @@ impl Templar {
             return None;
         }
         TRIAL.set(Trial::Running);
-        let rendered = render();
-        let is_complete = TRIAL.replace(Trial::None) == Trial::Running;
-        rendered.ok().filter(|_| is_complete)
+        let _end = EndOfTrial;
+        render().ok().filter(|_| TRIAL.get() == Trial::Running)
     }
 
     /// Renders variables that a task sets, and keeps the values that they have in 2.18 for later trials.
