@@ -16,6 +16,7 @@ mod cluster_directories;
 mod clusters;
 mod commands;
 mod config_command;
+mod copied_directories;
 mod copies;
 mod credentials;
 mod custom_modules;

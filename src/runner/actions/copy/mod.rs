@@ -1,5 +1,7 @@
 //! Module `copy`: copies files, directories or text to the host.
 
+mod bundle;
+
 use std::path::{Path, PathBuf};
 
 use futures::stream::{self, StreamExt, TryStreamExt};
@@ -22,7 +24,7 @@ use kup_host::modules;
 const SEND_AT_ONCE: usize = 64 * 1024;
 /// Argument of the host module that refers to the transferred file.
 const SOURCE: &str = "src";
-/// Number of files in a directory that are transferred in parallel.
+/// Number of files or bundles of a directory that are transferred in parallel.
 const AT_ONCE: usize = 16;
 
 /// Destination of a file on the host: arguments shared by `copy`, `template` and `assemble`.
@@ -255,11 +257,8 @@ impl Copy {
         for (index, entry) in directories {
             outcomes.push((index, self.copy_entry(context, entry, &base).await?));
         }
-        let others = others.into_iter().map(|(index, entry)| {
-            let copied = self.copy_entry(context, entry, &base);
-            async move { copied.await.map(|outcome| (index, outcome)) }
-        });
-        let others: Vec<_> = others.collect();
+        let parts = bundle::split(&others).into_iter();
+        let others: Vec<_> = parts.map(|part| self.copy_part(context, part, &base)).collect();
         let others = stream::iter(others).buffered(AT_ONCE).try_collect::<Vec<_>>();
         outcomes.extend(others.await?);
         // Report the results in the order of the source directory.
@@ -276,6 +275,20 @@ impl Copy {
         Ok(whole
             .with("src", src.display().to_string())
             .with("dest", Path::new(&self.placement.dest).join("").display().to_string()))
+    }
+
+    /// Copies a result of [`bundle::split`]. Also returns the position of its first entry.
+    async fn copy_part(
+        &self,
+        context: &Context,
+        part: &bundle::Entries<'_>,
+        base: &Path,
+    ) -> Result<(usize, Outcome), Error> {
+        let outcome = match part {
+            [(_, entry)] => self.copy_entry(context, entry, base).await?,
+            _ => self.copy_bundle(context, part, base).await?,
+        };
+        Ok((part.first().map_or(0, |(index, _)| *index), outcome))
     }
 
     /// Copies one entry of a directory to the corresponding path below `base`.
@@ -303,13 +316,17 @@ impl Copy {
                 context.module("file", arguments, Vec::new()).await
             }
             Kind::File(path) => {
-                // With a final slash, the host creates the directory.
-                let parent = Path::new(&placement.dest).with_file_name("").join("");
-                let placement = Placement { dest: parent.display().to_string(), ..placement };
+                let dest = parent_of(Path::new(&placement.dest));
+                let placement = Placement { dest, ..placement };
                 self.put_file(path, &placement)?.place(context).await
             }
         }
     }
+}
+
+/// Returns the directory of a file with a final slash, which makes the host create it.
+fn parent_of(file: &Path) -> String {
+    file.with_file_name("").join("").display().to_string()
 }
 
 /// Contents to transfer.

@@ -1,6 +1,7 @@
 //! `copy`, the part that runs on the host: installs a file that the controller sent or that is
 //! already on the host.
 
+mod bundle;
 mod tree;
 
 use std::fs;
@@ -72,6 +73,12 @@ pub struct Copy {
     /// Permissions of the file: quoted octal digits (`"0644"`), symbolic (`u=rw,g=r,o=r`), or
     /// `preserve` for those of the source file.
     mode: Option<CopyMode>,
+    /// Files of a directory on this machine, whose contents are in `src`, one after the other.
+    #[serde(default)]
+    bundle: Vec<bundle::Member>,
+    /// Contents of a file in a bundle.
+    #[serde(skip)]
+    content: Option<Vec<u8>>,
 }
 
 /// A mode, or `preserve`.
@@ -98,7 +105,11 @@ impl Module for Copy {
             .with_quirks(Quirks { binary: Some("content"), lists_diffs: true, ..Quirks::NONE });
     const WRITES_FILES: bool = true;
 
-    fn run(self, context: &Context) -> Result<Outcome, Failure> {
+    fn run(mut self, context: &Context) -> Result<Outcome, Failure> {
+        let members = std::mem::take(&mut self.bundle);
+        if let Some(source) = self.src.as_ref().filter(|_| !members.is_empty()) {
+            return bundle::install(&self, &members, source, context);
+        }
         self.copy_file(context).map_err(|mut failure| {
             if let Some(checksum) = &self.source_checksum {
                 failure.result.insert("checksum".to_owned(), checksum.clone().into());
@@ -158,7 +169,8 @@ impl Copy {
             // For a large file, the digest takes as long as writing it.
             (outcome, md5) = std::thread::scope(|scope| {
                 let digest = || files::digest_of::<md5::Md5>(src).ok();
-                let digest = (!context.check).then(|| scope.spawn(digest));
+                let digest =
+                    (!context.check && self.content.is_none()).then(|| scope.spawn(digest));
                 let placed = self.place(src, &dest, outcome, is_same.is_some(), context);
                 placed.map(|placed| (placed, digest.and_then(|digest| digest.join().ok()?)))
             })?;
@@ -177,6 +189,10 @@ impl Copy {
             }
         }
         outcome = outcome.with("dest", dest.display().to_string()).with("checksum", wanted);
+        // The result of a directory does not describe its files.
+        if self.content.is_some() {
+            return Ok(outcome);
+        }
         if !replace {
             outcome = outcome.with("path", dest.display().to_string());
         }
@@ -278,7 +294,6 @@ impl Copy {
         if self.backup.0 && existed {
             outcome = outcome.with("backup_file", files::back_up(dest)?.display().to_string());
         }
-        let mut file = fs::File::open(src).map_err(|error| files::cannot("read", src, &error))?;
         let validate = |path: &Path| self.validated(path, context);
         let mut mode = self.attributes()?.mode;
         let mut writing = files::Writing {
@@ -287,6 +302,12 @@ impl Copy {
             inherit: Inherit::File,
             ..files::Writing::default()
         };
+        if let Some(content) = &self.content {
+            writing.mode = mode.as_ref();
+            return files::write_with(dest, &mut content.as_slice(), &writing).map(|()| outcome);
+        }
+
+        let mut file = fs::File::open(src).map_err(|error| files::cannot("read", src, &error))?;
         if self.remote_src.0 {
             // As in Ansible, only a file that replaces another one gets the mode of its source.
             let source = file.metadata().map_err(|error| files::cannot("read", src, &error))?;
@@ -338,7 +359,9 @@ impl Copy {
     }
 
     fn diff(&self, src: &Path, dest: &Path) -> Diff {
-        let [before, after] = [dest, src].map(|path| file_diff::beginning(path, self.diff_limit));
+        let beginning = |path| file_diff::beginning(path, self.diff_limit);
+        let before = beginning(dest);
+        let after = self.content.clone().unwrap_or_else(|| beginning(src));
         let name = dest.display().to_string();
         Diff {
             before_header: if dest.exists() { name.clone() } else { String::new() },
