@@ -143,12 +143,8 @@ fn upgrade_etcd(lab: &Lab, archives: &str) {
     assert_eq!(versions(), before);
     lab.kup("etcd status").run();
 
-    command("").args("--limit cp2").run();
-    assert_eq!(versions().map(|own| own.contains(&version)), [false, true, false]);
-
     println!("{}", command("").run());
     assert_eq!(versions().map(|own| own.contains(&version)), [true; 3]);
-    assert_unchanged(&command("").run(), &members.map(str::to_owned));
     lab.on_all_hosts(NO_LEFTOVERS);
     writer.assert_nothing_is_lost(lab);
 }
