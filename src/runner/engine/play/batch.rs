@@ -211,7 +211,7 @@ impl<'a> Batch<'a> {
         position: &Position,
     ) -> Result<(), Stop> {
         let is_handled = self.is_rescued(block, &hosts, position)?;
-        let has_rescue = !block.rescue.is_empty() && is_handled;
+        let has_rescue = is_handled && self.selects_any(&block.rescue, position);
         // A `rescue` section that does not handle the failure runs like `always`, but only on failed hosts.
         let ends_with_tasks = !block.always.is_empty() || !is_handled;
         let has_always = position.has_always || ends_with_tasks;
@@ -432,6 +432,17 @@ impl<'a> Batch<'a> {
             true => self.run.selects(self.play, task),
             false => self.run.selects_in(task, || self.hostless_scope(task, position)),
         }
+    }
+
+    /// Returns true if the tags leave anything of these items. Of a role they always leave its end, as in Ansible.
+    fn selects_any(&self, items: &[Item], position: &Position) -> bool {
+        items.iter().any(|item| match item {
+            Item::Task(task) => task.handler || self.selects(task, position),
+            Item::Block(block) => [&block.block, &block.rescue, &block.always]
+                .into_iter()
+                .any(|part| self.selects_any(part, position)),
+            Item::Role(_) => true,
+        })
     }
 
     /// Returns the hosts that receive the variables of a task with `run_once`: all hosts of the
