@@ -382,8 +382,8 @@ fn render_arguments(
     let explained = |error| failure(skipped_result::explain(error, scope));
     let mut arguments = Map::new();
     let mut rendered = Value::UNDEFINED;
-    let conditions = conditions(task, spec);
-    let given = task.arguments.as_ref().map(|given| match &conditions {
+    let unrendered = conditions(task, spec).or_else(|| applied_keywords(task));
+    let given = task.arguments.as_ref().map(|given| match &unrendered {
         Some((argument, _)) => Cow::Owned(given.without(argument)),
         None => Cow::Borrowed(given),
     });
@@ -414,8 +414,8 @@ fn render_arguments(
             }
         }
     }
-    if let Some((argument, conditions)) = conditions {
-        arguments.insert(argument.to_owned(), conditions);
+    if let Some((argument, written)) = unrendered {
+        arguments.insert(argument.to_owned(), written);
     }
     let is_template = |argument: &str| {
         let written =
@@ -449,6 +449,12 @@ fn conditions(task: &Task, spec: &Spec) -> Option<(&'static str, Json)> {
     };
     let conditions = conditions.iter().map(plain).collect::<Option<Vec<_>>>()?;
     Some((argument, conditions.into()))
+}
+
+/// Returns the argument `apply` of an include as it is written. Each included task renders these keywords itself.
+fn applied_keywords(task: &Task) -> Option<(&'static str, Json)> {
+    let keywords = task.arguments.as_ref().filter(|_| task.is_include())?.get("apply")?;
+    Some(("apply", keywords.to_json()))
 }
 
 /// Returns the result in check mode of a module that does not support it and would change the host.

@@ -1,0 +1,2 @@
+- set_fact: {later: world}
+- debug: {msg: "{{ greeting }}"}
