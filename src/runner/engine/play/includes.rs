@@ -35,9 +35,7 @@ impl Batch<'_> {
             for include in includes {
                 // An item that occurs twice is included twice.
                 let same = groups.iter_mut().find(|(other, members)| {
-                    other.target == include.target
-                        && other.item == include.item
-                        && !hosts.iter().any(|host| members.contains(host))
+                    other.is_same_as(&include) && !hosts.iter().any(|host| members.contains(host))
                 });
                 match same {
                     Some((_, members)) => members.extend(hosts.iter().cloned()),

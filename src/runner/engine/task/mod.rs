@@ -35,7 +35,7 @@ use crate::events::{Delegate, Event, Status, TaskInfo};
 use crate::journal::{Interruption, Key};
 use crate::playbook::Task;
 use crate::source::Node;
-use crate::template::Scope;
+use crate::template::{Scope, Variable};
 use crate::vars::{BatchVars, Layer, TaskLayers, TaskScope};
 use invocation::{Invocation, Target};
 use keywords::{
@@ -107,6 +107,14 @@ pub(in crate::engine) struct Include {
     /// Label of the item in the output.
     pub item: Option<String>,
     pub no_log: bool,
+}
+
+impl Include {
+    /// Returns true if both have the same target and loop variables. Different items can have the same label.
+    pub(in crate::engine) fn is_same_as(&self, other: &Self) -> bool {
+        let is_equal = |(name, variable): (&String, &Variable)| matches!((variable, other.locals.get(name)), (Variable::Data(own), Some(Variable::Data(theirs))) if own == theirs);
+        self.target == other.target && self.item == other.item && self.locals.iter().all(is_equal)
+    }
 }
 
 /// An item of a loop.
