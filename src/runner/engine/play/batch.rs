@@ -38,7 +38,7 @@ pub(super) struct ActivePlay<'a> {
     pub play: &'a Play,
     /// Name with rendered templates.
     pub name: String,
-    /// Hosts of all batches.
+    /// Hosts of all batches. The keyword `order` does not apply to them.
     pub hosts: HostList,
     /// The answers to `vars_prompt`.
     pub answers: Arc<Layer>,

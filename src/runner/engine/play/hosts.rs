@@ -9,7 +9,7 @@ use crate::engine::task::keywords;
 use crate::playbook::{Play, serial};
 use crate::template::{self, Scope};
 
-/// Returns the hosts that the play's pattern and `--limit` select, in the play's order.
+/// Returns the hosts that the play's pattern and `--limit` select.
 pub(super) fn select(
     services: &Services,
     play: &Play,
@@ -26,6 +26,16 @@ pub(super) fn select(
         let (all, _) = select_hosts(&services.manager, stand_ins, &None, scope)?;
         hosts.extend(selected.into_iter().chain(all).next());
     }
+    Ok(hosts)
+}
+
+/// Returns the hosts in the order in which the play runs on them.
+pub(super) fn order(
+    services: &Services,
+    play: &Play,
+    scope: &Arc<dyn Scope>,
+    hosts: Vec<String>,
+) -> Result<Vec<String>, Stop> {
     let order = match &play.order {
         Some(node) => keywords::render_string(services.templar(), node, scope)
             .map_err(|failure| Stop::from_keyword("order", node, &failure))?,

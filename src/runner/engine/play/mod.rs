@@ -66,7 +66,8 @@ async fn run_play(run: &Run, play: &Play) -> Result<PlayResult, Stop> {
     let answers = Arc::new(prompts::ask(services, play).await?);
     let scope = play_scope(manager, play, Some(answers.clone()));
     let name = play_name(services.templar(), play, &scope);
-    let hosts = hosts::select(services, play, &scope)?;
+    let selected = hosts::select(services, play, &scope)?;
+    let hosts = hosts::order(services, play, &scope, selected.clone())?;
     let started = |hosts: Vec<String>| Event::PlayStarted {
         name: name.clone(),
         path: format!("{}:{}", play.span.path().display(), play.span.line),
@@ -96,7 +97,7 @@ async fn run_play(run: &Run, play: &Play) -> Result<PlayResult, Stop> {
     // Lost hosts keep their places in the batches, as in Ansible.
     let sizes = hosts::batch_sizes(services, play, &scope, hosts.len())?;
     let mut batches = Batches::new(serial::batches(&hosts, &sizes));
-    let hosts = HostList::new(&hosts);
+    let hosts = HostList::new(&selected);
     let active_play = ActivePlay { run, play, name: name.clone(), hosts, answers, strategy };
     while let Some(batch) = batches.next(services, &name).await? {
         run.lost().apply_exclusions();
