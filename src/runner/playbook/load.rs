@@ -32,10 +32,9 @@ pub struct Loader<'a> {
     reads: Cell<usize>,
 }
 
-/// Parts of roles that belong to the surrounding play.
+/// Roles that tasks have imported or included, and their handlers. A role follows those that it imports.
 #[derive(Default)]
 pub(crate) struct RoleParts {
-    /// Roles whose variables the play can use.
     pub roles: Vec<Arc<Role>>,
     pub handlers: Vec<Item>,
 }

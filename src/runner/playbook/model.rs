@@ -41,7 +41,7 @@ pub struct Play {
     pub post_tasks: Vec<Item>,
     /// Handlers of the play, after those of its roles.
     pub handlers: Vec<Item>,
-    /// Roles whose variables all tasks can use, in the order of their use.
+    /// Entries of `roles`, then the imported roles. All tasks can use the variables of the public ones.
     pub roles: Vec<Arc<Role>>,
     pub span: Span,
 }

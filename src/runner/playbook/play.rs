@@ -62,18 +62,22 @@ impl Loader<'_> {
         };
         self.found.take();
         let roles = node.get("roles").filter(|_| self.names.loads_roles());
-        let mut roles = roles.map_or(Ok(Vec::new()), |list| self.roles(list, &context))?;
         // Handlers of roles run before those of the play, and those of imported roles after them.
-        let mut handlers = std::mem::take(&mut self.found.borrow_mut().handlers);
+        let mut handlers = Vec::new();
+        let mut tasks =
+            roles.map_or(Ok(Vec::new()), |list| self.roles(list, &context, &mut handlers))?;
+        let mut roles: Vec<_> = tasks.iter().filter_map(Item::role).cloned().collect();
         let section = |name: &str| -> Result<Vec<Item>, Error> {
             let context = Context { handler: name == "handlers", ..context.clone() };
             node.get(name).map_or(Ok(Vec::new()), |items| self.items(items, name, &context))
         };
+        // Ansible loads the sections in this order, which decides the precedence of the roles that they import.
         let pre_tasks = section("pre_tasks")?;
-        roles.extend(section("tasks")?);
         let post_tasks = section("post_tasks")?;
+        tasks.extend(section("tasks")?);
         handlers.extend(section("handlers")?);
-        let RoleParts { roles: seen, handlers: of_imports } = self.found.take();
+        let RoleParts { roles: imports, handlers: of_imports } = self.found.take();
+        roles.extend(imports);
         handlers.extend(of_imports);
         let keyword = |name: &str| node.get(name).filter(|node| node.value != Yaml::Null).cloned();
         let play = Play {
@@ -96,10 +100,10 @@ impl Loader<'_> {
             vars_prompt: node.get("vars_prompt").map(prompts).transpose()?.unwrap_or_default(),
             vars_files: node.get("vars_files").map(list_of).unwrap_or_default(),
             pre_tasks,
-            tasks: roles,
+            tasks,
             post_tasks,
             handlers,
-            roles: seen,
+            roles,
             keywords: context.keywords.clone(),
             span: node.span.clone(),
         };

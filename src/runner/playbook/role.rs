@@ -132,8 +132,13 @@ fn is_keyword(name: &str) -> bool {
 }
 
 impl Loader<'_> {
-    /// Loads the entries of `roles` or of a role's dependencies.
-    pub(crate) fn roles(&self, list: &Node, context: &Context) -> Result<Vec<Item>, Error> {
+    /// Loads the entries of `roles` or of a role's dependencies, and adds their handlers to `handlers`.
+    pub(crate) fn roles(
+        &self,
+        list: &Node,
+        context: &Context,
+        handlers: &mut Vec<Item>,
+    ) -> Result<Vec<Item>, Error> {
         if !matches!(list.value, Yaml::Seq(_) | Yaml::Null) {
             return Err(list
                 .span
@@ -143,7 +148,7 @@ impl Loader<'_> {
         let mut items = Vec::new();
         for entry in list_of(list) {
             let request = self.request(&entry, context)?;
-            items.push(Item::Role(self.role(&entry, request, context)?));
+            items.push(Item::Role(self.role(&entry, request, context, handlers)?));
         }
         Ok(items)
     }
@@ -202,12 +207,13 @@ impl Loader<'_> {
         })
     }
 
-    /// Loads a role with its dependencies, tasks and handlers.
+    /// Loads a role with its dependencies and tasks, and adds their handlers to `handlers`.
     pub(crate) fn role(
         &self,
         node: &Node,
         request: RoleRequest,
         context: &Context,
+        handlers: &mut Vec<Item>,
     ) -> Result<RoleTasks, Error> {
         if context.depth >= MAX_IMPORTS {
             return Err(node.span.error("A recursion loop was detected with the roles specified."));
@@ -229,7 +235,7 @@ impl Loader<'_> {
         let keywords = Arc::new(keywords);
         let own = crate::collections::containing(&path).into_iter().collect();
         let of_dependencies = Arc::new(Keywords { collections: own, ..(*keywords).clone() });
-        let mut items = self.dependencies(&meta, &body, &of_dependencies, context)?;
+        let mut items = self.dependencies(&meta, &body, &of_dependencies, context, handlers)?;
         self.names.add_plugins(&path);
         let duplicates = meta.get("allow_duplicates").and_then(literal_boolean);
         let role = Arc::new(Role {
@@ -241,9 +247,6 @@ impl Loader<'_> {
             identity: format!("{}|{:?}|{}", path.display(), request.files, request.written),
             body,
         });
-        if role.public {
-            self.found.borrow_mut().roles.push(role.clone());
-        }
         let inner = Context {
             keywords,
             parents: role.chain(),
@@ -258,8 +261,7 @@ impl Loader<'_> {
             items.extend(self.tasks_of(&file, &Context { handler: false, ..inner.clone() })?);
         }
         if let Some(file) = files::find(&path, "handlers", &request.files.handlers, node)? {
-            let handlers = self.tasks_of(&file, &Context { handler: true, ..inner })?;
-            self.found.borrow_mut().handlers.extend(handlers);
+            handlers.extend(self.tasks_of(&file, &Context { handler: true, ..inner })?);
         }
         Ok(RoleTasks { role, items })
     }
@@ -270,6 +272,7 @@ impl Loader<'_> {
         body: &Arc<RoleBody>,
         keywords: &Arc<Keywords>,
         context: &Context,
+        handlers: &mut Vec<Item>,
     ) -> Result<Vec<Item>, Error> {
         let Some(list) = meta.get("dependencies") else {
             return Ok(Vec::new());
@@ -282,11 +285,7 @@ impl Loader<'_> {
             depth: context.depth + 1,
             ..context.clone()
         };
-        // The variables of dependencies are available through the role that depends on them.
-        let seen = self.found.borrow().roles.len();
-        let items = self.roles(list, &inner)?;
-        self.found.borrow_mut().roles.truncate(seen);
-        Ok(items)
+        self.roles(list, &inner, handlers)
     }
 
     /// Loads `meta/main.yml`. Returns an empty mapping if it does not exist.

@@ -32,7 +32,7 @@ pub struct IncludedContent {
     pub items: Vec<Item>,
     /// Handlers of the included roles.
     pub handlers: Vec<Item>,
-    /// Roles whose variables the rest of the play can use.
+    /// Included and imported roles.
     pub roles: Vec<Arc<Role>>,
 }
 
@@ -52,7 +52,7 @@ impl Loader<'_> {
         let public = !self.names.private_role_vars().unwrap_or(false);
         let role_request = role_request(node, arguments, &inner, &text, public)?;
         let name = arguments.get("name").or_else(|| arguments.get("role"));
-        self.role(name.unwrap_or(node), role_request, &inner)
+        self.role_of_task(name.unwrap_or(node), role_request, &inner)
     }
 
     /// Loads the role for a running `include_role`, whose arguments have been rendered.
@@ -73,8 +73,24 @@ impl Loader<'_> {
         let node = Node::new(Yaml::Null, span.clone());
         let public = self.names.private_role_vars().is_some_and(|private| !private);
         let role_request = role_request(&node, arguments, &context, &text, public)?;
-        let tasks = self.role(&node, role_request, &context)?;
+        let tasks = self.role_of_task(&node, role_request, &context)?;
         Ok(self.content(vec![Item::Role(tasks)]))
+    }
+
+    /// Loads the role of an import or include, and adds it and its handlers to the play.
+    fn role_of_task(
+        &self,
+        node: &Node,
+        request: RoleRequest,
+        context: &Context,
+    ) -> Result<RoleTasks, Error> {
+        let mut handlers = Vec::new();
+        let tasks = self.role(node, request, context, &mut handlers)?;
+
+        let mut found = self.found.borrow_mut();
+        found.roles.push(tasks.role.clone());
+        found.handlers.extend(handlers);
+        Ok(tasks)
     }
 
     /// Returns the context of the tasks that a running include adds.

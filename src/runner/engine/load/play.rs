@@ -22,7 +22,8 @@ pub(in crate::engine) fn play_scope(
     prompted: Option<Arc<Layer>>,
 ) -> Arc<dyn Scope> {
     let own = prompted.into_iter().chain([play.vars.clone()]).collect();
-    let mut layers = TaskLayers { play: own, roles: play.roles.clone(), ..TaskLayers::default() };
+    let roles = play.roles.iter().filter(|role| role.public).cloned().collect();
+    let mut layers = TaskLayers { play: own, roles, ..TaskLayers::default() };
     let scope = |layers: &TaskLayers| scope_of(manager, play, layers);
     for node in &play.vars_files {
         // Errors are reported when the files are read for a host.

@@ -14,7 +14,7 @@ use crate::engine::result;
 use crate::engine::task::invocation::Target;
 use crate::engine::task::{Include, TaskOutcome};
 use crate::events::{EXPLANATION, Event, Status};
-use crate::playbook::{IncludedContent, Item, Task};
+use crate::playbook::{IncludedContent, Task};
 use crate::source::Error;
 use crate::template::Scope;
 
@@ -84,6 +84,7 @@ impl Batch<'_> {
         };
         for (include, _, content) in &ready {
             self.handlers.add(&content.handlers, &within(include).includes);
+            self.roles.add(&content.roles);
         }
         for (include, hosts, content) in ready {
             self.run_include(within(&include), content, hosts).await?;
@@ -120,8 +121,6 @@ impl Batch<'_> {
         content: IncludedContent,
         hosts: Vec<String>,
     ) -> Result<(), Stop> {
-        self.roles.public.extend(content.roles);
-        self.roles.named.extend(content.items.iter().filter_map(Item::role).cloned());
         self.run_items(&content.items, hosts, position).await?;
         // The tasks of an include form a block of their own.
         self.hosts.beyond_rescue.clear();

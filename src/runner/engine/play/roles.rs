@@ -27,7 +27,15 @@ fn mark(role: &Role, host: &str) -> (String, String) {
 
 impl Roles {
     pub(super) fn new(roles: &[Arc<Role>]) -> Self {
-        Self { public: roles.to_vec(), named: roles.to_vec(), ..Self::default() }
+        let mut all = Self::default();
+        all.add(roles);
+        all
+    }
+
+    /// Adds roles to the play.
+    pub(super) fn add(&mut self, roles: &[Arc<Role>]) {
+        self.public.extend(roles.iter().filter(|role| role.public).cloned());
+        self.named.extend_from_slice(roles);
     }
 
     /// Returns the same roles without any progress.

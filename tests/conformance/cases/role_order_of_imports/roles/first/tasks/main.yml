@@ -1,0 +1,1 @@
+- debug: {msg: "{{ of_second | default('-') }} {{ ansible_play_role_names | join(',') }}"}

@@ -1,0 +1,3 @@
+- name: inner
+  debug: {msg: inner}
+  listen: changes

@@ -1,0 +1,3 @@
+- name: last
+  debug: {msg: last}
+  listen: changes

@@ -1,0 +1,3 @@
+- name: middle
+  debug: {msg: middle}
+  listen: changes

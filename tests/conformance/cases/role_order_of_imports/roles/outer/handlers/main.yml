@@ -1,0 +1,3 @@
+- name: outer
+  debug: {msg: outer}
+  listen: changes
