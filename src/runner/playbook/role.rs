@@ -21,6 +21,8 @@ pub struct Role {
     pub body: Arc<RoleBody>,
     /// Roles that contain it or depend on it, outermost first.
     pub parents: Vec<Arc<RoleBody>>,
+    /// Roles whose tasks have imported or included it, or a role that depends on it; outermost first.
+    pub includers: Vec<Arc<RoleBody>>,
     /// Roles listed in its `meta/main.yml`.
     pub dependencies: Vec<Arc<Role>>,
     /// Makes its variables available to the rest of the play.
@@ -238,8 +240,11 @@ impl Loader<'_> {
         let mut items = self.dependencies(&meta, &body, &of_dependencies, context, handlers)?;
         self.names.add_plugins(&path);
         let duplicates = meta.get("allow_duplicates").and_then(literal_boolean);
+        let includers =
+            context.role.iter().flat_map(|role| role.includers.iter().chain([&role.body]));
         let role = Arc::new(Role {
             parents: context.parents.clone(),
+            includers: includers.cloned().collect(),
             dependencies: items.iter().filter_map(Item::role).cloned().collect(),
             public: request.public,
             from_include: request.from_include,

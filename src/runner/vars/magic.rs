@@ -226,11 +226,11 @@ fn role_variable(scope: &TaskScope, name: &str) -> Option<Value> {
         }
         "ansible_role_name" => Value::from(role.body.name.as_str()),
         "role_path" => Value::from(role.body.path.display().to_string()),
-        "ansible_parent_role_names" if role.from_include && !role.parents.is_empty() => {
-            role.parents.iter().rev().map(|parent| Value::from(parent.name.as_str())).collect()
+        "ansible_parent_role_names" if !role.includers.is_empty() => {
+            role.includers.iter().rev().map(|parent| Value::from(parent.name.as_str())).collect()
         }
-        "ansible_parent_role_paths" if role.from_include && !role.parents.is_empty() => {
-            let paths = role.parents.iter().rev().map(|parent| parent.path.display().to_string());
+        "ansible_parent_role_paths" if !role.includers.is_empty() => {
+            let paths = role.includers.iter().rev().map(|parent| parent.path.display().to_string());
             paths.map(Value::from).collect()
         }
         _ => return None,

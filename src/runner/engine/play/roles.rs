@@ -1,7 +1,9 @@
 //! Roles of a play, and the progress of each host in them.
 
-use std::collections::HashSet;
+use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
+
+use indexmap::IndexSet;
 
 use crate::playbook::Role;
 
@@ -36,6 +38,18 @@ impl Roles {
     pub(super) fn add(&mut self, roles: &[Arc<Role>]) {
         self.public.extend(roles.iter().filter(|role| role.public).cloned());
         self.named.extend_from_slice(roles);
+    }
+
+    /// Returns the names of the direct and indirect dependencies, each once.
+    pub(super) fn dependency_names(&self) -> Vec<String> {
+        let mut names = IndexSet::new();
+        let mut pending: VecDeque<_> =
+            self.named.iter().flat_map(|role| &role.dependencies).collect();
+        while let Some(role) = pending.pop_front() {
+            names.insert(&role.body.name);
+            pending.extend(&role.dependencies);
+        }
+        names.into_iter().cloned().collect()
     }
 
     /// Returns the same roles without any progress.
@@ -84,6 +98,7 @@ mod tests {
         let role = Role {
             body: Arc::default(),
             parents: Vec::new(),
+            includers: Vec::new(),
             dependencies: Vec::new(),
             public: false,
             allow_duplicates: false,

@@ -68,13 +68,7 @@ impl Batch<'_> {
             play_hosts_all: self.active_play.hosts.clone(),
             batch: self.hosts.states.active(&self.batch_hosts),
             role_names: self.roles.named.iter().map(|role| role.body.name.clone()).collect(),
-            dependent_role_names: self
-                .roles
-                .named
-                .iter()
-                .flat_map(|role| &role.dependencies)
-                .map(|role| role.body.name.clone())
-                .collect(),
+            dependent_role_names: self.roles.dependency_names(),
         })
     }
 

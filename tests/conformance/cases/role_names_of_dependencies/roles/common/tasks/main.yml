@@ -1,0 +1,1 @@
+- debug: {msg: "{{ ansible_parent_role_names | default([]) | join(',') }} / {{ ansible_dependent_role_names | sort | join(',') }}"}

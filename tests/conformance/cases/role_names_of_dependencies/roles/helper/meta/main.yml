@@ -1,0 +1,1 @@
+dependencies: [{role: common, again: true}]
