@@ -114,6 +114,12 @@ impl Role {
         std::iter::once(self.body.params.clone()).chain(around).collect()
     }
 
+    /// Returns the parameters of the role that has imported or included it. In Ansible, they take precedence over
+    /// the variables of that include.
+    pub fn includer_parameters(&self) -> Option<Arc<Layer>> {
+        self.includers.last().map(|role| role.params.clone()).filter(|layer| !layer.is_empty())
+    }
+
     /// Returns the surrounding roles and the role itself, as the parents of its content.
     pub fn chain(&self) -> Vec<Arc<RoleBody>> {
         let mut chain = self.parents.clone();

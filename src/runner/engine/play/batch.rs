@@ -196,7 +196,10 @@ impl<'a> Batch<'a> {
             hosts = self.roles.without_completed(role, hosts);
         }
         self.roles.enter(role);
-        let inner = Position { role: Some(role.clone()), ..position.clone() };
+        let mut inner = Position { role: Some(role.clone()), ..position.clone() };
+        if let Some(parameters) = role.includer_parameters().filter(|_| role.from_include) {
+            inner.includes.insert(0, parameters);
+        }
         self.run_items(&tasks.items, hosts.clone(), inner).await?;
         for host in hosts.iter().filter(|host| self.hosts.is_active(host)) {
             self.roles.complete(role, host);

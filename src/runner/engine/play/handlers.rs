@@ -54,9 +54,10 @@ impl Handlers {
             if last.replace(role(task)).is_some_and(|before| before != role(task)) {
                 list += 1;
             }
+            let parameters = task.role.as_ref().and_then(|role| role.includer_parameters());
             self.entries.push(Entry {
                 task: task.clone(),
-                includes: includes.to_vec(),
+                includes: parameters.into_iter().chain(includes.iter().cloned()).collect(),
                 list,
                 notified: HashSet::new(),
             });

@@ -1,0 +1,3 @@
+- debug: {msg: "{{ colour }}"}
+  changed_when: true
+  notify: show
