@@ -1,5 +1,6 @@
 //! Loading of roles, and their use in plays, dependencies and tasks.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -69,7 +70,7 @@ pub(crate) struct RoleRequest {
     pub allow_duplicates: Option<bool>,
     pub validate: bool,
     pub from_include: bool,
-    /// Serialized options of the entry, without the role's name.
+    /// Serialized options that tell this use of the role from others.
     pub written: String,
 }
 
@@ -198,20 +199,24 @@ impl Loader<'_> {
         }
         let keywords = context.keywords.inherit(&without(entry, "vars"), "Role")?;
         let given = entry.get("vars").map(|vars| parse_vars(vars, "RoleInclude")).transpose()?;
+        let given = given.unwrap_or_default();
+
+        // Other keywords, such as `become` and `delegate_to`, do not make a role run again.
+        let conditions = entry.get("when").map(list_of).unwrap_or_default();
+        let conditions: Vec<_> = conditions.iter().map(Node::to_json).collect();
+        let tags = entry.get("tags").map(parse_tags).transpose()?.unwrap_or_default();
+        let written = json!([serialize(&params), serialize(&given), conditions, tags]).to_string();
         Ok(RoleRequest {
             name: self.names.file_name(name, &self.known(context))?,
             keywords: Arc::new(keywords),
-            given: given.unwrap_or_default(),
+            given,
             params,
             files: files::FileNames::default(),
             public: !self.names.private_role_vars().unwrap_or(false),
             allow_duplicates: None,
             validate: true,
             from_include: false,
-            written: match entry.as_map() {
-                Some(_) => without(&without(entry, "role"), "name").to_json().to_string(),
-                None => "{}".to_owned(),
-            },
+            written,
         })
     }
 
@@ -479,6 +484,19 @@ impl Loader<'_> {
         }
         known
     }
+}
+
+/// Returns a string that is equal for equal variables, in whatever order they are written.
+pub(super) fn serialize<'a>(
+    variables: impl IntoIterator<Item = (&'a String, &'a Variable)>,
+) -> String {
+    let text = |variable: &Variable| match variable {
+        Variable::Source(node) => node.to_json().to_string(),
+        Variable::Data(value) => value.to_string(),
+    };
+    let sorted: BTreeMap<_, _> =
+        variables.into_iter().map(|(name, variable)| (name, text(variable))).collect();
+    format!("{sorted:?}")
 }
 
 /// Returns a mapping without one of its keys.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::action::Action;
 use super::load::{Context, Loader, RoleParts};
-use super::role::{RoleRequest, RoleTasks};
+use super::role::{RoleRequest, RoleTasks, serialize};
 use super::role_files::FileNames;
 use super::{Item, Role, Task};
 use crate::source::{Error, Node, Yaml};
@@ -50,16 +50,19 @@ impl Loader<'_> {
         let none = Node::new(Yaml::Map(Vec::new()), node.span.clone());
         let arguments = action.arguments.as_ref().unwrap_or(&none);
         let public = !self.names.private_role_vars().unwrap_or(false);
-        let role_request = role_request(node, arguments, &inner, &text, public)?;
+        let written = serialize(inner.keywords.own_vars.as_deref().into_iter().flatten());
+        let role_request = role_request(node, arguments, &inner, &text, public, written)?;
         let name = arguments.get("name").or_else(|| arguments.get("role"));
         self.role_of_task(name.unwrap_or(node), role_request, &inner)
     }
 
-    /// Loads the role for a running `include_role`, whose arguments have been rendered.
+    /// Loads the role for a running `include_role`, whose arguments have been rendered. `locals` are the variables of its
+    /// loop.
     pub fn included_role(
         &self,
         task: &Task,
         arguments: &Node,
+        locals: &Layer,
         directory: &Path,
     ) -> Result<IncludedContent, Error> {
         let context = self.include_context(task, directory)?;
@@ -72,7 +75,9 @@ impl Loader<'_> {
         let span = name.map_or(&task.span, |name| &name.span);
         let node = Node::new(Yaml::Null, span.clone());
         let public = self.names.private_role_vars().is_some_and(|private| !private);
-        let role_request = role_request(&node, arguments, &context, &text, public)?;
+        let written =
+            serialize(task.keywords.own_vars.as_deref().into_iter().flatten().chain(locals));
+        let role_request = role_request(&node, arguments, &context, &text, public, written)?;
         let tasks = self.role_of_task(&node, role_request, &context)?;
         Ok(self.content(vec![Item::Role(tasks)]))
     }
@@ -126,6 +131,7 @@ fn role_request(
     context: &Context,
     text: &dyn Fn(&Node) -> Result<String, Error>,
     public: bool,
+    written: String,
 ) -> Result<RoleRequest, Error> {
     let name = arguments.get("name").or_else(|| arguments.get("role"));
     let Some(name) = name else {
@@ -167,6 +173,6 @@ fn role_request(
         allow_duplicates: Some(flag("allow_duplicates", true)),
         from_include: true,
         validate: flag("rolespec_validate", true),
-        written: String::new(),
+        written,
     })
 }

@@ -12,6 +12,7 @@ use super::{Checker, LoadError, Prepared};
 use crate::playbook::{IncludedContent, Item, Loader, Names, Play, Statement, Task, Tasks};
 use crate::source::{self, Error, Node};
 use crate::template::normal_path;
+use crate::vars::Layer;
 
 /// Problems of the tasks that a playbook can reach.
 #[derive(Debug, Default)]
@@ -232,7 +233,9 @@ impl<'a> Search<'a> {
             return;
         }
         let arguments = Node::from_json(&json!({"name": name, "tasks_from": file}), &task.span);
-        self.load(|loader, directory| loader.included_role(task, &arguments, directory));
+        self.load(|loader, directory| {
+            loader.included_role(task, &arguments, &Layer::new(), directory)
+        });
     }
 
     /// Loads an include, and checks its tasks.

@@ -7,6 +7,7 @@ use serde_json::Value as Json;
 use super::scopes::search_path;
 use crate::engine::load::Checker;
 use crate::engine::services::Services;
+use crate::engine::task::Include;
 use crate::engine::task::invocation::Target;
 use crate::playbook::{IncludedContent, Loader, Play, Task};
 use crate::source::{Error, Node};
@@ -23,9 +24,9 @@ impl IncludeLoader<'_> {
     pub(super) fn load(
         &self,
         task: &Task,
-        target: &Target,
+        include: &Include,
     ) -> Result<(String, IncludedContent), Error> {
-        match target {
+        match &include.target {
             Target::Tasks { file, .. } => {
                 let path = self.path(task, file)?;
                 let content = self
@@ -35,7 +36,7 @@ impl IncludeLoader<'_> {
             Target::Role { name, arguments } => {
                 let arguments = Node::from_json(&Json::Object(arguments.clone()), &task.span);
                 let content = self.with_loader(|loader| {
-                    loader.included_role(task, &arguments, &self.play.directory())
+                    loader.included_role(task, &arguments, &include.locals, &self.play.directory())
                 });
                 Ok((name.clone(), content?))
             }

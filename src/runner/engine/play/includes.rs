@@ -52,7 +52,7 @@ impl Batch<'_> {
                 MAX_LEVELS.. => {
                     Err(task.span.error(format!("cannot nest more than {MAX_LEVELS} includes")))
                 }
-                _ => loader.load(task, &include.target),
+                _ => loader.load(task, &include),
             };
             match loaded {
                 Ok((name, content)) => {

@@ -1,0 +1,1 @@
+- debug: {msg: "x={{ x | default('-') }} {{ item | default('-') }}"}
