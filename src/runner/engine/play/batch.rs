@@ -184,17 +184,14 @@ impl<'a> Batch<'a> {
         .boxed_local()
     }
 
-    /// Runs a role's tasks on the hosts that have not completed it yet.
+    /// Runs the tasks of a role and of its dependencies.
     async fn run_role(
         &mut self,
         tasks: &RoleTasks,
-        mut hosts: Vec<String>,
+        hosts: Vec<String>,
         position: &Position,
     ) -> Result<(), Stop> {
         let role = &tasks.role;
-        if !role.allow_duplicates {
-            hosts = self.roles.without_completed(role, hosts);
-        }
         self.roles.enter(role);
         let mut inner = Position { role: Some(role.clone()), ..position.clone() };
         if let Some(parameters) = role.includer_parameters().filter(|_| role.from_include) {
@@ -352,6 +349,15 @@ impl<'a> Batch<'a> {
     ) -> Result<(), Stop> {
         if self.run.services.interrupt.is_requested() {
             return Err(Stop::Interrupted);
+        }
+        // Only a role's own tasks are left out: its dependencies and imports may allow duplicates.
+        if let Some(role) =
+            task.role.as_ref().filter(|role| !role.allow_duplicates && !task.handler)
+        {
+            hosts = self.roles.without_completed(role, hosts);
+            if hosts.is_empty() {
+                return Ok(());
+            }
         }
         // Notified handlers run regardless of the selected tags.
         if !task.handler && !self.selects(task, position) {

@@ -1,0 +1,1 @@
+dependencies: [each_time]

@@ -1,0 +1,2 @@
+- debug: {msg: "app"}
+- import_role: {name: imported}
