@@ -123,6 +123,16 @@ impl Keywords {
         Ok(inner)
     }
 
+    /// Returns the mapping `own` without the keywords that would replace a value of this level.
+    pub(super) fn unset_in(&self, own: &Node) -> Node {
+        let mut outer = self.clone();
+        let mut entries = own.as_map().unwrap_or_default().to_vec();
+        entries.retain(|(key, _)| {
+            key.as_str().and_then(|name| outer.field(name)).is_none_or(|value| value.is_none())
+        });
+        Node::new(Yaml::Map(entries), own.span.clone())
+    }
+
     fn field(&mut self, name: &str) -> Option<&mut Option<Node>> {
         Some(match name {
             "become" => &mut self.become_,

@@ -58,6 +58,8 @@ pub(crate) struct Context {
     pub role: Option<Arc<Role>>,
     /// Surrounding roles, outermost first.
     pub parents: Vec<Arc<RoleBody>>,
+    /// Keywords at the innermost import or include of a role. They override those in the entries of its dependencies.
+    pub at_include: Option<Arc<Keywords>>,
     /// Directory of the playbook.
     pub directory: PathBuf,
     /// Set if a surrounding block has `rescue`.

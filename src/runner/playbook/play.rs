@@ -55,6 +55,7 @@ impl Loader<'_> {
             handler: false,
             role: None,
             parents: Vec::new(),
+            at_include: None,
             directory: node.span.path().parent().map(PathBuf::from).unwrap_or_default(),
             rescued: false,
             included: false,

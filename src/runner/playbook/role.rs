@@ -197,7 +197,10 @@ impl Loader<'_> {
                 params.insert(text.to_owned(), Variable::Source(Arc::new(value.clone())));
             }
         }
-        let keywords = context.keywords.inherit(&without(entry, "vars"), "Role")?;
+        let own = without(entry, "vars");
+        let own =
+            context.at_include.as_ref().map_or_else(|| own.clone(), |outer| outer.unset_in(&own));
+        let keywords = context.keywords.inherit(&own, "Role")?;
         let given = entry.get("vars").map(|vars| parse_vars(vars, "RoleInclude")).transpose()?;
         let given = given.unwrap_or_default();
 

@@ -90,7 +90,8 @@ impl Loader<'_> {
         context: &Context,
     ) -> Result<RoleTasks, Error> {
         let mut handlers = Vec::new();
-        let tasks = self.role(node, request, context, &mut handlers)?;
+        let context = Context { at_include: Some(context.keywords.clone()), ..context.clone() };
+        let tasks = self.role(node, request, &context, &mut handlers)?;
 
         let mut found = self.found.borrow_mut();
         found.roles.push(tasks.role.clone());
@@ -112,6 +113,7 @@ impl Loader<'_> {
             handler: task.handler,
             parents: task.role.as_ref().map(|role| role.chain()).unwrap_or_default(),
             role: task.role.clone(),
+            at_include: None,
             directory: directory.to_owned(),
             rescued: task.rescued,
             included: !self.names.is_strict(),

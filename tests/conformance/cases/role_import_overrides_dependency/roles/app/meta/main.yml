@@ -1,0 +1,1 @@
+dependencies: [{role: base, delegate_to: web2}]
