@@ -57,8 +57,16 @@ impl IncludeLoader<'_> {
         loaded
     }
 
+    /// Returns the directories in which a task of a role first searches for an included file.
+    fn role_directories(&self, task: &Task) -> Vec<PathBuf> {
+        let Some(role) = &task.role else { return Vec::new() };
+        let part = if task.handler { "handlers" } else { "tasks" };
+        let (role, playbook) = (&role.body.path, self.play.directory());
+        vec![role.join(part), role.join("tasks"), role.clone(), playbook.join(part), playbook]
+    }
+
     /// Searches for an included file next to the including file, then next to the playbook; also in
-    /// `tasks/`.
+    /// `tasks/`. In a role, the role's own directories and that of the playbook come first, as in Ansible.
     fn path(&self, task: &Task, file: &str) -> Result<PathBuf, Error> {
         let candidates: Vec<PathBuf> = if file.starts_with('/') {
             vec![PathBuf::from(file)]
@@ -66,7 +74,9 @@ impl IncludeLoader<'_> {
             let own = task.span.path().parent().map(PathBuf::from);
             let bases =
                 own.into_iter().chain(search_path(&self.services.settings, self.play, task));
-            bases.flat_map(|base| [base.join(file), base.join("tasks").join(file)]).collect()
+            let directories = bases.flat_map(|base| [base.clone(), base.join("tasks")]);
+            let directories = self.role_directories(task).into_iter().chain(directories);
+            directories.map(|directory| directory.join(file)).collect()
         };
         let found = candidates
             .iter()

@@ -1,0 +1,1 @@
+- debug: {msg: "next to the including file"}

@@ -1,0 +1,2 @@
+- include_tasks: "{{ item }}.yml"
+  loop: [install, configure, start]

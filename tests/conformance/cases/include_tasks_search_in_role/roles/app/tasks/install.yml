@@ -1,0 +1,1 @@
+- debug: {msg: "in tasks/ of the role"}
