@@ -69,7 +69,11 @@ impl Loader<'_> {
             roles.map_or(Ok(Vec::new()), |list| self.roles(list, &context, &mut handlers))?;
         let mut roles: Vec<_> = tasks.iter().filter_map(Item::role).cloned().collect();
         let section = |name: &str| -> Result<Vec<Item>, Error> {
-            let context = Context { handler: name == "handlers", ..context.clone() };
+            let mut context = Context { handler: name == "handlers", ..context.clone() };
+            // The condition of `import_playbook` does not apply to the play's own handlers.
+            if context.handler {
+                Arc::make_mut(&mut context.keywords).when.clear();
+            }
             node.get(name).map_or(Ok(Vec::new()), |items| self.items(items, name, &context))
         };
         // Ansible loads the sections in this order, which decides the precedence of the roles that they import.

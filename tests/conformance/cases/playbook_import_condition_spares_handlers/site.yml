@@ -1,0 +1,2 @@
+- import_playbook: install.yml
+  when: installed is not defined
