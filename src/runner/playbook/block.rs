@@ -6,7 +6,7 @@ use super::Statement;
 use super::action::Action;
 use super::keywords::{COMMON, DELEGATION, unknown};
 use super::load::{Context, Loader, MAX_IMPORTS};
-use super::{Block, Item, list_of};
+use super::{Block, Item, Task, list_of};
 use crate::source::{Error, Node, Yaml};
 
 const PARTS: &[&str] = &["block", "rescue", "always"];
@@ -72,7 +72,13 @@ impl Loader<'_> {
                 Some(Statement::ImportRole) => {
                     items.push(Item::Role(self.import_role(entry, &action, context)?));
                 }
-                _ => items.push(Item::Task(Arc::new(self.task(entry, action, context)?))),
+                _ => {
+                    let is_in_block = PARTS.contains(&section);
+                    items.push(Item::Task(Arc::new(Task {
+                        is_in_block,
+                        ..self.task(entry, action, context)?
+                    })));
+                }
             }
         }
         Ok(items)

@@ -162,6 +162,8 @@ pub struct Task {
     pub handler: bool,
     /// Set if a surrounding block has `rescue`.
     pub rescued: bool,
+    /// Set if the task is written in a block itself, not in a file or role that the block imports.
+    pub is_in_block: bool,
     /// Role that contains the task.
     pub role: Option<Arc<Role>>,
     /// Position of the task's first character.
@@ -250,6 +252,7 @@ impl Task {
             listen: Vec::new(),
             handler: false,
             rescued: false,
+            is_in_block: false,
             role: None,
             span,
         }

@@ -235,8 +235,8 @@ impl Batch<'_> {
         if fatal && self.boolean_keyword(IGNORE_ERRORS, task, scope) != Some(true) {
             // As in Ansible, a failed task with `run_once` fails the other hosts twice: they skip
             // the `rescue` section of the innermost block, or its `always` section if it has no
-            // `rescue`.
-            if run_once && !failures.failed.is_empty() {
+            // `rescue`. The tasks of a file or a role form a block of their own.
+            if run_once && (task.is_in_block || task.handler) && !failures.failed.is_empty() {
                 self.hosts.beyond_rescue.extend(others.iter().cloned());
             }
             self.hosts.fail_all(others);
