@@ -229,7 +229,6 @@ impl HostTask<'_> {
         let mut can_pipeline = self.can_pipeline();
         let mut ahead = VecDeque::new();
         let mut delegates = BTreeSet::new();
-        let mut delegates_facts = false;
         let mut statuses = Vec::with_capacity(count);
         for (index, item) in items.iter().enumerate() {
             // Items that were sent ahead may have started, so their results are awaited.
@@ -280,7 +279,6 @@ impl HostTask<'_> {
             let mut effects = std::mem::take(&mut outcome.effects);
             effects.extend(self.item_facts(&outcome.result, effects.is_empty()));
             finished.effects.extend(with_host(effects, outcome.delegated_to.as_ref()));
-            delegates_facts = self.is_set(DELEGATE_FACTS, &dynamic);
             delegates.insert(outcome.delegated_to);
             finished.milestones.append(&mut outcome.milestones);
             finished.includes.extend(outcome.include);
@@ -308,8 +306,11 @@ impl HostTask<'_> {
             }
         }
         finished.result = result::from_loop(results);
-        // The last item decides for all, as in Ansible.
-        if !delegates_facts {
+        // Ansible does not render the keyword for a loop, and takes every template for true.
+        let written = self.task.keywords.delegate_facts.as_ref().and_then(|node| node.as_str());
+        let is_template = written.is_some_and(|text| self.services.templar().is_template(text));
+        let scope: Arc<dyn Scope> = Arc::new(self.scope.clone());
+        if !is_template && !self.is_set(DELEGATE_FACTS, &scope) {
             finished.effects.iter_mut().for_each(|(host, _)| *host = None);
         }
         // Items can have different delegates. Then the whole loop has the name as written, as in Ansible.
