@@ -1,0 +1,5 @@
+- hosts: web1
+  gather_facts: false
+  roles: [outer]
+  tasks:
+    - debug: {msg: "{{ colour }}"}
