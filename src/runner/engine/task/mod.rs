@@ -406,8 +406,9 @@ impl HostTask<'_> {
         if self.info.is_bookkeeping {
             self.services.events.emit(Event::TaskNeeded { task: self.info.clone() });
         }
-        self.check_keywords(dynamic)?;
-        self.set_delegate(dynamic, outcome)?;
+        self.check_keywords(dynamic)
+            .and_then(|()| self.set_delegate(dynamic, outcome))
+            .map_err(|failure| failure.with(invocation::ENDS_LOOP, true))?;
         outcome.notifications = self.notifications(dynamic)?;
         let target_scope = self.target_scope(dynamic, outcome);
         let mut invocation =
