@@ -1,0 +1,46 @@
+"""The differences that docs/reference/compatibility.md lists as intended, and that a project can reach."""
+
+import itertools
+import json
+import re
+
+from model import Project
+from transcript import RECAP, Transcript
+
+
+def reason(project: Project, ansible: Transcript, kup_play: Transcript) -> str:
+    """Returns why two runs part where they do, or nothing."""
+    pairs = itertools.zip_longest(ansible.lines, kup_play.lines, fillvalue="")
+    index, (theirs, ours) = next((index, pair) for index, pair in enumerate(pairs) if pair[0] != pair[1])
+    text = json.dumps(project.files)
+    recent = "\n".join(ansible.lines[max(index - 9, 0) : index])
+
+    if any(f"[handler {role} : " in theirs and f"[handler {role} : " in ours for role in nested_imports(project)):
+        return "handlers inherit from all imports around their role"
+    has_other_order = sorted(ansible.lines) == sorted(kup_play.lines)
+    may_repeat_run_once = "[handler reload] changed" in recent and '"run_once"' in text
+    if can_notify_earlier_handler(project) and (has_other_order or may_repeat_run_once):
+        return "hosts stay in lockstep after a handler has notified an earlier one"
+    if "decoy" in theirs and "parts/" in text:
+        return "a file next to the including file comes first"
+    has_stopped_earlier = re.search(r"\] (fatal|failed)", recent) and RECAP.match(ours) and not RECAP.match(theirs)
+    if has_stopped_earlier and '"ignore_errors": "{{' in text and '"any_errors_fatal"' in text:
+        return "any_errors_fatal renders ignore_errors"
+    return ""
+
+
+def can_notify_earlier_handler(project: Project) -> bool:
+    plays = [play for document in project.files.values() if isinstance(document, list) for play in document if "handlers" in play]
+    last = [play["handlers"][-1] for play in plays if play["handlers"]]
+    return any(handler["name"] == "reload" and ("notify" in handler or "include_tasks" in handler) for handler in last)
+
+
+def nested_imports(project: Project) -> set[str]:
+    """Returns the roles that another role imports, and their dependencies."""
+    in_roles = json.dumps([document for path, document in project.files.items() if path.startswith("roles/")])
+    roles = set(re.findall(r'"import_role": {"name": "(\w+)"', in_roles))
+    # A role depends only on later ones.
+    for path, meta in sorted(project.files.items()):
+        if path.endswith("meta/main.yml") and path.split("/")[1] in roles:
+            roles |= {entry["role"] for entry in meta.get("dependencies", [])}
+    return roles
