@@ -208,6 +208,21 @@ fn own_playbook_keeps_its_variable_kup() {
 }
 
 #[test]
+fn last_batch_follows_the_order_of_the_play() {
+    let playbook = "# kup-play: plan.yml
+- hosts: all
+  gather_facts: false
+  order: reverse_inventory
+  serial: 1
+  tasks:
+    - assert:
+        that: kup.node.is_in_last_batch == (inventory_hostname == ansible_play_hosts_all[0])
+";
+
+    copy().file("mine.yml", playbook).args("mine.yml -i hosts").run();
+}
+
+#[test]
 fn parameters_of_a_node_count_only_in_the_playbook() {
     let tasks = "
         - {command: echo 1.2.3, register: node_version}

@@ -46,6 +46,8 @@ pub struct BatchVars {
     pub playbook_dir: String,
     /// All hosts of the play.
     pub play_hosts_all: HostList,
+    /// The same hosts in the order of their batches, to which the keyword `order` applies.
+    pub run_order: HostList,
     /// The hosts of the play that have not failed.
     pub play_hosts: HostList,
     /// The hosts of this batch.
@@ -172,6 +174,7 @@ pub(super) fn lookup(scope: &TaskScope, name: &str) -> Option<Value> {
         "inventory_file" => Value::from(manager.inventory().source_file(host)?),
         // Not in NAMES, because Ansible has no such variables.
         STATE => manager.state()?.value(scope),
+        "kup_play_run_order" => batch.run_order.value(),
         "kup_play_dir" => {
             Value::from(run.own_directory.as_deref().unwrap_or(top_of_copy(&batch.playbook_dir)))
         }

@@ -158,10 +158,7 @@ impl NodeState {
             is_first_control_plane: control_planes(scope)
                 .first()
                 .is_some_and(|first| first == host),
-            is_in_last_batch: batch
-                .play_hosts_all
-                .last()
-                .is_some_and(|last| batch.batch.contains(last)),
+            is_in_last_batch: batch.run_order.last().is_some_and(|last| batch.batch.contains(last)),
             needs_kubeadm,
             needs_drain,
             runs_kubeadm: needs_kubeadm && !state.is_rolling_back(),

@@ -40,6 +40,8 @@ pub(super) struct ActivePlay<'a> {
     pub name: String,
     /// Hosts of all batches. The keyword `order` does not apply to them.
     pub hosts: HostList,
+    /// The same hosts in the order of their batches.
+    pub run_order: HostList,
     /// The answers to `vars_prompt`.
     pub answers: Arc<Layer>,
     pub strategy: Strategy,

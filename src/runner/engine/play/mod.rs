@@ -97,8 +97,10 @@ async fn run_play(run: &Run, play: &Play) -> Result<PlayResult, Stop> {
     // Lost hosts keep their places in the batches, as in Ansible.
     let sizes = hosts::batch_sizes(services, play, &scope, hosts.len())?;
     let mut batches = Batches::new(serial::batches(&hosts, &sizes));
+    let run_order = HostList::new(&hosts);
     let hosts = HostList::new(&selected);
-    let active_play = ActivePlay { run, play, name: name.clone(), hosts, answers, strategy };
+    let active_play =
+        ActivePlay { run, play, name: name.clone(), hosts, run_order, answers, strategy };
     while let Some(batch) = batches.next(services, &name).await? {
         run.lost().apply_exclusions();
         let size = batch.len();

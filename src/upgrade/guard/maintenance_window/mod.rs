@@ -108,6 +108,6 @@ impl Action for MaintenanceWindow {
 /// Returns the hosts of the play from this batch on.
 fn left(context: &Context) -> Vec<String> {
     let batch = cluster::hosts_in(context, "ansible_play_batch");
-    let all = cluster::hosts_in(context, "ansible_play_hosts_all");
+    let all = cluster::hosts_in(context, "kup_play_run_order");
     all.into_iter().skip_while(|host| !batch.contains(host)).collect()
 }
