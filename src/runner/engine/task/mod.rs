@@ -256,6 +256,11 @@ impl HostTask<'_> {
             return Err(failure.clone());
         }
         let (templar, keywords) = (self.services.templar(), &self.task.keywords);
+        // In ansible-core 2.18, only the included tasks render what an include inherits.
+        if self.task.is_include() && templar.settings().is_before_2_19() {
+            return Ok(());
+        }
+
         BOOLEAN_KEYWORDS
             .iter()
             .try_for_each(|switch| switch.value(templar, keywords, scope).map(drop))

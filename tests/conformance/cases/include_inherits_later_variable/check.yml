@@ -1,0 +1,2 @@
+- fail:
+  vars: {is_optional: true}
