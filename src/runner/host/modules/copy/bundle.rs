@@ -44,7 +44,7 @@ pub(super) fn install(
         .ok_or_else(|| Failure::new("cannot copy the files: their sizes differ from those sent"))?;
 
     let (next, has_failed) = (AtomicUsize::new(0), AtomicBool::new(false));
-    let write = |_: &()| {
+    let write = |(): &()| {
         let mut results = Vec::new();
         while !has_failed.load(Ordering::Relaxed) {
             let index = next.fetch_add(1, Ordering::Relaxed);

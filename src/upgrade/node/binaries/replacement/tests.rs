@@ -18,6 +18,7 @@ true"#;
 /// A service whose binary is `sleep`, with a tool next to it.
 struct Host {
     fake: FakeHost,
+    root: PathBuf,
     can_return: bool,
 }
 
@@ -34,7 +35,8 @@ impl Health for Host {
 
 impl Host {
     fn new() -> Self {
-        let host = Self { fake: FakeHost::new().program("systemctl", SYSTEMCTL), can_return: true };
+        let fake = FakeHost::new().program("systemctl", SYSTEMCTL);
+        let host = Self { root: fake.path("root"), fake, can_return: true };
         host.write("service", "/bin/sleep", "old works");
         host.write("tool", "/bin/true", "old");
         host.service().restart().expect("started");
@@ -54,10 +56,9 @@ impl Host {
         Service { name: "service", context: &self.fake.context }
     }
 
-    fn with_replacement<T>(&self, function: impl FnOnce(&Replacement) -> T) -> T {
-        let (directory, time) = (self.fake.path("root"), Duration::ZERO);
-        let root = Root::new(&directory);
-        function(&Replacement { service: self.service(), health: self, time, root })
+    fn replacement(&self) -> Replacement<'_> {
+        let root = Root::new(&self.root);
+        Replacement { service: self.service(), health: self, time: Duration::ZERO, root }
     }
 
     /// Returns the new tool, a tool that the host lacks, and the new binary of the service.
@@ -76,7 +77,7 @@ impl Host {
     fn apply(&self, program: &str, text: &str) -> Result<(), Failure> {
         let mut files = self.files(program, text);
         let program = files.pop().expect("a binary");
-        self.with_replacement(|replacement| replacement.apply(files, program))
+        self.replacement().apply(files, program)
     }
 
     #[track_caller]
@@ -87,9 +88,7 @@ impl Host {
         assert!(has("service", &format!("{version} works")) && has("tool", version));
         assert_eq!(self.fake.path("added").exists(), version == "new");
         let process = self.service().running();
-        assert!(
-            process.is_some() && !self.fake.path("root/var/lib/kup-play/previous/service").exists()
-        );
+        assert!(process.is_some() && !self.replacement().directory().exists());
     }
 }
 
@@ -133,7 +132,7 @@ fn interruption_at_any_step_leaves_one_working_version() {
         for (installed, is_restarted) in (0..=3).flat_map(|count| [(count, false), (count, true)]) {
             let host = Host::new();
             let files = host.files(program, text);
-            host.with_replacement(|replacement| replacement.keep(&files)).expect("kept");
+            host.replacement().keep(&files).expect("kept");
             for file in &files[..installed] {
                 install(&file.source, &file.target).expect("installed");
             }
@@ -141,11 +140,11 @@ fn interruption_at_any_step_leaves_one_working_version() {
                 host.service().restart().expect("restarted");
             }
 
-            assert_eq!(host.with_replacement(|replacement| replacement.settle()), Ok(true));
+            assert_eq!(host.replacement().settle(), Ok(true));
 
             let is_new = installed == 3 && is_restarted && text == "new works";
             host.assert_runs(if is_new { "new" } else { "old" });
-            assert_eq!(host.with_replacement(|replacement| replacement.settle()), Ok(false));
+            assert_eq!(host.replacement().settle(), Ok(false));
         }
     }
 }

@@ -265,7 +265,7 @@ impl<'a> Writer<'a> {
                     self.copy(&mut out);
                 }
                 (Some(TokenKind::Symbol), "<" | ">" | "<=" | ">=") => {
-                    operand.operator(self, &mut out)
+                    operand.operator(self, &mut out);
                 }
                 (Some(TokenKind::Name), "and" | "or" | "not" | "if" | "else")
                 | (Some(TokenKind::Symbol), "," | ":" | "=") => {
