@@ -83,7 +83,7 @@ impl Role {
         layers
     }
 
-    /// Returns the defaults that the rest of the play sees: those of the role and its dependencies.
+    /// Returns the defaults that the rest of the play sees, from the role and its dependencies.
     pub fn own_defaults(&self) -> Vec<Arc<Layer>> {
         let mut layers = vec![self.body.defaults.clone()];
         layers.extend(self.dependencies.iter().rev().flat_map(|role| role.own_defaults()));

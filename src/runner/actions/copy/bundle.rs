@@ -20,7 +20,7 @@ pub(super) type Entries<'a> = [(usize, &'a Entry)];
 pub(super) fn split<'a, 'e>(mut entries: &'a Entries<'e>) -> Vec<&'a Entries<'e>> {
     let mut parts = Vec::new();
     while let Some(&(first, _)) = entries.first() {
-        // A directory ends a bundle, because its diff comes between those of the files.
+        // A directory ends a bundle, because its diff comes between the files' diffs.
         let sizes = entries.iter().take(MAX_FILES).zip(first..);
         let sizes =
             sizes.map_while(|((index, entry), next)| size(entry).filter(|_| *index == next));

@@ -48,7 +48,7 @@ impl HostStates {
         self.0.get(host).copied().unwrap_or_default()
     }
 
-    /// Returns those of the hosts that are active now.
+    /// Returns the hosts of a list that are active now.
     pub(super) fn active(&self, hosts: &HostList) -> HostList {
         if self.0.is_empty() {
             return hosts.clone();

@@ -66,7 +66,7 @@ impl IncludeLoader<'_> {
     }
 
     /// Searches for an included file next to the including file, then next to the playbook; also in
-    /// `tasks/`. In a role, the role's own directories and that of the playbook come first, as in Ansible.
+    /// `tasks/`. In a role, the role's own directories and the playbook's come first, as in Ansible.
     fn path(&self, task: &Task, file: &str) -> Result<PathBuf, Error> {
         let candidates: Vec<PathBuf> = if file.starts_with('/') {
             vec![PathBuf::from(file)]

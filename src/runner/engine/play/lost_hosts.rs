@@ -54,7 +54,7 @@ impl LostHosts {
         Arc::make_mut(&mut self.lost)
     }
 
-    /// Returns those of a play's hosts that are not lost. Its batches share the result until another host is lost.
+    /// Returns a play's hosts without the lost ones. Its batches share the result until another host is lost.
     pub(super) fn remaining(&mut self, hosts: &HostList) -> HostList {
         if let Some((_, known)) = self.remaining.as_ref().filter(|(all, _)| all.is_same(hosts)) {
             return known.clone();

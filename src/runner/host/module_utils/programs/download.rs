@@ -13,7 +13,7 @@ use crate::module_utils::{Context, Failure};
 
 /// Time to wait for a response, or for more of one.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// File with the proxies of a host. `sudo` does not pass on those of the login.
+/// File with the proxies of a host. `sudo` does not pass on the login's variables.
 const ENVIRONMENT: &str = "/etc/environment";
 
 /// Downloads a file to `path`, which is created only if it has the expected SHA-256.

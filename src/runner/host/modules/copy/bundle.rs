@@ -15,7 +15,7 @@ use crate::module_utils::{Context, Failure, Module, Outcome, file_args, files, t
 /// Number of files that are written at the same time, so that their waits for the disk overlap.
 const WRITERS: usize = 8;
 
-/// A file in a bundle, with the arguments that differ from those of the other files.
+/// A file in a bundle, with the arguments that apply only to it.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Member {
