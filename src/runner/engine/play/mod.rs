@@ -3,6 +3,7 @@
 mod batch;
 mod batch_hosts;
 mod batches;
+mod blocks;
 mod custom_stats;
 mod debugger;
 mod facts;

@@ -1,6 +1,5 @@
 //! The variables of a template, which are rendered on access.
 
-use std::cell::RefCell;
 use std::collections::HashMap;
 use std::fmt;
 use std::path::PathBuf;
@@ -9,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use minijinja::State;
 use minijinja::value::{Enumerator, Object};
 
+use super::chain::Level;
 use super::python::mutable;
 use super::versions::comparison;
 use super::versions::origins::Written;
@@ -21,8 +21,6 @@ use crate::source::{Node, Span, Yaml};
 /// Name under which filters find the context of a template.
 const HANDLE: &str = "__context";
 
-/// Maximum number of variables whose templates refer to each other.
-const MAX_DEPTH: usize = 1000;
 /// If fewer bytes than `STACK_LEFT` remain on the stack, a variable is rendered on a new stack of
 /// `STACK` bytes.
 const STACK_LEFT: usize = 2 << 20;
@@ -162,7 +160,7 @@ impl Context {
         text: &str,
         span: Option<&Span>,
     ) -> Result<Value, TemplateError> {
-        let _level = Level::enter(self, text).map_err(|error| error.at(span))?;
+        let _level = Level::enter(self.address(), text).map_err(|error| error.at(span))?;
         stacker::maybe_grow(STACK_LEFT, STACK, || self.templar.text_in(text, span, self))
     }
 
@@ -178,6 +176,10 @@ impl Context {
 
     pub fn as_value(self: &Arc<Self>) -> Value {
         Value::from_dyn_object(self.clone())
+    }
+
+    fn address(&self) -> usize {
+        std::ptr::from_ref(self).addr()
     }
 
     // A panic in another thread cannot leave inconsistent data here.
@@ -248,7 +250,8 @@ impl Context {
     }
 
     fn rendered(self: &Arc<Self>, name: &str, node: &Node) -> Result<Value, TemplateError> {
-        let _level = Level::enter(self, name).map_err(|error| error.at(Some(&node.span)))?;
+        let _level =
+            Level::enter(self.address(), name).map_err(|error| error.at(Some(&node.span)))?;
         with_enough_stack(|| self.templar.render_in(node, self))
     }
 
@@ -445,54 +448,5 @@ impl Object for LazyMap {
     /// minijinja would print the error of a variable as its value, for example with `~`.
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&super::python::repr(&Value::from_dyn_object(self.clone())))
-    }
-}
-
-/// A variable that is being rendered.
-struct Rendering {
-    context: usize,
-    name: String,
-}
-
-thread_local! {
-    /// Variables that are being rendered on this thread, outermost first. They can belong to
-    /// several contexts, because the variables of hosts can refer to each other in a cycle.
-    static CHAIN: RefCell<Vec<Rendering>> = const { RefCell::new(Vec::new()) };
-}
-
-/// Guard for the last entry of the chain.
-struct Level;
-
-impl Level {
-    fn enter(context: &Arc<Context>, name: &str) -> Result<Self, TemplateError> {
-        let context = Arc::as_ptr(context).addr();
-        CHAIN.with_borrow_mut(|chain| {
-            let is_itself = |outer: &Rendering| outer.context == context && outer.name == name;
-            let mut start = chain.iter().position(is_itself);
-            let is_deep = chain.len() >= MAX_DEPTH;
-            if is_deep && start.is_none() {
-                start = chain.iter().rposition(|outer| outer.name == name);
-            }
-            if let Some(cycle) = start.and_then(|start| chain.get(start..)) {
-                let names = cycle.iter().map(|outer| outer.name.as_str()).chain([name]);
-                return Err(TemplateError::new(format!(
-                    "recursive loop detected in template: {}",
-                    names.collect::<Vec<_>>().join(" -> ")
-                )));
-            }
-            if is_deep {
-                return Err(TemplateError::new(format!(
-                    "variables refer to each other more than {MAX_DEPTH} levels deep"
-                )));
-            }
-            chain.push(Rendering { context, name: name.to_owned() });
-            Ok(Self)
-        })
-    }
-}
-
-impl Drop for Level {
-    fn drop(&mut self) {
-        CHAIN.with_borrow_mut(Vec::pop);
     }
 }

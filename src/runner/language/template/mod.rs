@@ -5,6 +5,7 @@
 //! evaluates them in a `Context`. The context asks the [`Scope`] for a variable only when it is used.
 
 pub mod cancellation;
+mod chain;
 mod check;
 mod compiled;
 mod context;
