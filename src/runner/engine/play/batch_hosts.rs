@@ -3,8 +3,9 @@
 use std::collections::HashSet;
 use std::sync::{Arc, OnceLock};
 
-use super::host_state::HostStates;
+use super::host_state::{HostState, HostStates};
 use super::lost_hosts::Lost;
+use crate::vars::HostList;
 
 /// Part of the run that a task has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,7 +31,9 @@ pub(super) struct BatchHosts {
     too_many_failed: bool,
     /// Hosts that later plays exclude: those that failed and were not rescued, and those that
     /// failed because another host did, even if they were rescued.
-    excluded: HashSet<String>,
+    excluded: Arc<HashSet<String>>,
+    /// Hosts whose only failures a `rescue` section is going to handle.
+    awaiting_rescue: Arc<HashSet<String>>,
 }
 
 impl BatchHosts {
@@ -42,7 +45,8 @@ impl BatchHosts {
             size,
             end: Arc::default(),
             too_many_failed: false,
-            excluded: HashSet::new(),
+            excluded: Arc::default(),
+            awaiting_rescue: Arc::default(),
         }
     }
 
@@ -60,6 +64,32 @@ impl BatchHosts {
         self.states.get(host).can_run_tasks() && self.end.get().is_none()
     }
 
+    /// Returns the hosts of a list that `ansible_play_hosts` has now. As in Ansible, it keeps a host whose failure is
+    /// going to be rescued, but not one that has failed because another host did.
+    pub(super) fn in_play(&self, hosts: &HostList) -> HostList {
+        if self.states.is_empty() {
+            return hosts.clone();
+        }
+        let (states, excluded) = (self.states.clone(), self.excluded.clone());
+        let awaiting_rescue = self.awaiting_rescue.clone();
+        hosts.filtered(move |host| match states.get(host) {
+            _ if excluded.contains(host) => false,
+            HostState::Active => true,
+            HostState::Failed | HostState::Finishing => awaiting_rescue.contains(host),
+            HostState::Unreachable { .. } | HostState::Ended { .. } => false,
+        })
+    }
+
+    /// Marks a host as failed in a task of its own.
+    pub(super) fn fail(&mut self, host: &str, is_rescuable: bool) {
+        if !is_rescuable {
+            Arc::make_mut(&mut self.awaiting_rescue).remove(host);
+        } else if self.states.get(host) == HostState::Active {
+            Arc::make_mut(&mut self.awaiting_rescue).insert(host.to_owned());
+        }
+        self.states.fail(host);
+    }
+
     /// Ends the play for all hosts. The first task that does so determines where it ends.
     pub(super) fn end(&self, end: End) {
         let _ = self.end.set(end);
@@ -71,7 +101,7 @@ impl BatchHosts {
 
     /// Excludes a host from later plays.
     pub(super) fn exclude(&mut self, host: &str) {
-        self.excluded.insert(host.to_owned());
+        Arc::make_mut(&mut self.excluded).insert(host.to_owned());
     }
 
     /// Fails these hosts because another one failed.
@@ -81,7 +111,7 @@ impl BatchHosts {
                 self.states.fail(host);
             }
         }
-        self.excluded.extend(hosts);
+        Arc::make_mut(&mut self.excluded).extend(hosts);
     }
 
     /// Fails all hosts if more than this percentage of them is excluded. Returns true if it is.
@@ -107,7 +137,7 @@ impl BatchHosts {
 
     pub(super) fn clear_errors(&mut self) {
         self.states.clear_errors();
-        self.excluded.clear();
+        self.excluded = Arc::default();
     }
 
     /// Returns true if no host is left. Counts like Ansible: a host that was unreachable and also
@@ -145,6 +175,15 @@ mod tests {
         assert_eq!(hosts.active(), ["b", "c"]);
         assert!(hosts.apply_limit(33.0));
         assert!(hosts.active().is_empty() && hosts.has_lost_all() && hosts.has_too_many_failures());
+    }
+
+    #[test]
+    fn list_of_hosts_in_play_ignores_later_changes() {
+        let mut hosts = hosts(&["a", "b", "c"]);
+        hosts.fail("a", false);
+        let in_play = hosts.in_play(&HostList::new(&hosts.names));
+        hosts.fail("b", false);
+        assert_eq!(in_play.to_vec(), ["b", "c"]);
     }
 
     #[test]

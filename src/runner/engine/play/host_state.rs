@@ -4,7 +4,6 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use super::lost_hosts::Lost;
-use crate::vars::HostList;
 
 /// State of a host while a play runs on its batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -39,8 +38,8 @@ impl HostState {
     }
 }
 
-/// States of hosts by name; a host without an entry is active.
-#[derive(Debug, Default)]
+/// States of hosts by name; a host without an entry is active. Cheap to clone.
+#[derive(Clone, Debug, Default)]
 pub(super) struct HostStates(Arc<HashMap<String, HostState>>);
 
 impl HostStates {
@@ -48,16 +47,11 @@ impl HostStates {
         self.0.get(host).copied().unwrap_or_default()
     }
 
-    /// Returns the hosts of a list that are active now.
-    pub(super) fn active(&self, hosts: &HostList) -> HostList {
-        if self.0.is_empty() {
-            return hosts.clone();
-        }
-        let now = Self(self.0.clone());
-        hosts.filtered(move |host| now.get(host) == HostState::Active)
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
-    /// Returns the states for a change, which the results of [`Self::active`] do not see.
+    /// Returns the states for a change, which earlier clones do not see.
     fn states_mut(&mut self) -> &mut HashMap<String, HostState> {
         Arc::make_mut(&mut self.0)
     }
@@ -212,15 +206,6 @@ mod tests {
         assert_eq!(hosts.get("b"), HostState::Active);
         hosts.stop_finishing(&before);
         assert_eq!(hosts.get("a"), HostState::Failed);
-    }
-
-    #[test]
-    fn list_of_active_hosts_ignores_later_changes() {
-        let mut hosts = HostStates::default();
-        hosts.fail("a");
-        let active = hosts.active(&HostList::new(&["a", "b", "c"].map(str::to_owned)));
-        hosts.fail("b");
-        assert_eq!(active.to_vec(), ["b", "c"]);
     }
 
     #[test]

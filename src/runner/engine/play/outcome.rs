@@ -174,7 +174,7 @@ impl Batch<'_> {
         });
         match outcome.status {
             Status::Failed => {
-                self.hosts.states.fail(&outcome.host);
+                self.hosts.fail(&outcome.host, position.rescuable);
                 if position.rescuable {
                     self.set_failure_variables(task, outcome, position);
                 }

@@ -64,10 +64,10 @@ impl Batch<'_> {
             of_play: true,
             play_name: self.active_play.name.clone(),
             playbook_dir: self.play.directory().display().to_string(),
-            play_hosts: self.hosts.states.active(&remaining),
+            play_hosts: self.hosts.in_play(&remaining),
             play_hosts_all: self.active_play.hosts.clone(),
             run_order: self.active_play.run_order.clone(),
-            batch: self.hosts.states.active(&self.batch_hosts),
+            batch: self.hosts.in_play(&self.batch_hosts),
             role_names: self.roles.named.iter().map(|role| role.body.name.clone()).collect(),
             dependent_role_names: self.roles.dependency_names(),
         })
