@@ -289,6 +289,7 @@ impl<'a> Batch<'a> {
         let run_once = !self.independent
             && (self.boolean_keyword(RUN_ONCE, task, &scope) == Some(true)
                 || self.run.services.catalogue.is_run_once(&task.module));
+        let at_include = if task.is_include() { hosts.clone() } else { Vec::new() };
         if run_once {
             let retired = self.run.services.session.hosts.retired();
             let first = hosts.iter().position(|host| !retired.contains(host)).unwrap_or(0);
@@ -335,7 +336,7 @@ impl<'a> Batch<'a> {
             let scope = scope.unwrap_or_else(|| Arc::new(self.scope(&first, task, position)));
             self.apply_failures(task, &failures, run_once, &scope)?;
         }
-        self.run_includes(task, includes, position).await
+        self.run_includes(task, includes, at_include, position).await
     }
 
     /// Returns true if the user has selected the task by its tags. They can use the variables and

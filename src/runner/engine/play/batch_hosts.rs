@@ -23,6 +23,8 @@ pub(super) struct BatchHosts {
     pub states: HostStates,
     /// Hosts whose failure the innermost block does not rescue.
     pub beyond_rescue: HashSet<String>,
+    /// Number of tasks with `run_once` that have failed all hosts.
+    pub run_once_failures: usize,
     /// Number of hosts that the batch would have if earlier plays had lost none.
     size: usize,
     /// Set when `meta: end_batch` or `end_play` ends the play for all hosts.
@@ -42,6 +44,7 @@ impl BatchHosts {
             names,
             states: HostStates::default(),
             beyond_rescue: HashSet::new(),
+            run_once_failures: 0,
             size,
             end: Arc::default(),
             too_many_failed: false,

@@ -1,5 +1,6 @@
 //! `include_tasks` and `include_role`: loads files and roles when the task runs.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use serde_json::json;
@@ -23,13 +24,18 @@ use crate::template::Scope;
 const MAX_LEVELS: usize = 300;
 
 impl Batch<'_> {
-    /// Runs the included files and roles. Hosts that include the same one run it together.
+    /// Runs the included files and roles. Hosts that include the same one run it together, and the others among `waiting`
+    /// stay at the task.
     pub(super) async fn run_includes(
         &mut self,
         task: &Task,
         wanted: Vec<(Vec<String>, Vec<Include>)>,
+        mut waiting: Vec<String>,
         position: &Position,
     ) -> Result<(), Stop> {
+        let including: HashSet<_> = wanted.iter().flat_map(|(hosts, _)| hosts).collect();
+        waiting.retain(|host| !including.contains(host));
+
         let mut groups: Vec<(Include, Vec<String>)> = Vec::new();
         for (hosts, includes) in wanted {
             for include in includes {
@@ -86,8 +92,14 @@ impl Batch<'_> {
             self.handlers.add(&content.handlers, &within(include).includes);
             self.roles.add(&content.roles);
         }
+
+        let failures_before = self.hosts.run_once_failures;
         for (include, hosts, content) in ready {
             self.run_include(within(&include), content, hosts).await?;
+        }
+        // For a host that waits, the innermost block is the one around the include.
+        if task.is_in_block && self.hosts.run_once_failures > failures_before {
+            self.hosts.beyond_rescue.extend(waiting);
         }
         Ok(())
     }

@@ -236,8 +236,11 @@ impl Batch<'_> {
             // As in Ansible, a failed task with `run_once` fails the other hosts twice: they skip
             // the `rescue` section of the innermost block, or its `always` section if it has no
             // `rescue`. The tasks of a file or a role form a block of their own.
-            if run_once && (task.is_in_block || task.handler) && !failures.failed.is_empty() {
-                self.hosts.beyond_rescue.extend(others.iter().cloned());
+            if run_once && !failures.failed.is_empty() {
+                self.hosts.run_once_failures += 1;
+                if task.is_in_block || task.handler {
+                    self.hosts.beyond_rescue.extend(others.iter().cloned());
+                }
             }
             self.hosts.fail_all(others);
         }

@@ -1,0 +1,2 @@
+- fail: {msg: broken}
+  run_once: true
