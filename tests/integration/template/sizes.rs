@@ -106,6 +106,37 @@ fn fact_that_keeps_doubling_is_refused() {
 }
 
 #[test]
+fn registered_result_that_keeps_doubling_is_refused() {
+    let play = "
+- hosts: localhost
+  gather_facts: false
+  tasks:
+    - debug: {msg: '{{ [last.msg | default(0), last.msg | default(0)] }}'}
+      loop: '{{ range(40) }}'
+      register: last
+";
+    let output = Test::new().playbook(play).code(2).run();
+    assert_eq!(output.stdout.matches("cannot set 'last': it is too large").count(), 1);
+}
+
+fn read_through_hostvars(level: &str) -> Test {
+    let level = level.replace('@', "hostvars[inventory_hostname].@");
+    let play = "[{hosts: all, gather_facts: false, tasks: [debug: {msg: '{{ v40 }}'}]}]";
+    Test::new().file("group_vars/all.yml", &levels(&level)).playbook(play).args("-i w1,")
+}
+
+#[test]
+fn variables_that_double_through_hostvars_are_refused() {
+    let test = read_through_hostvars("'{{ [@, @] }}'").code(2);
+    test.stdout_contains("it is too large").stderr_contains("all.yml:").run();
+}
+
+#[test]
+fn long_chain_through_hostvars_is_accepted() {
+    read_through_hostvars("'{{ @ }}'").stdout_contains("\"x\"").run();
+}
+
+#[test]
 fn large_fact_is_accepted_when_it_grows_steadily() {
     set_in_a_loop("''", "v ~ 'x' * 200000").run();
 }

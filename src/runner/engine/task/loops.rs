@@ -261,12 +261,22 @@ impl HostTask<'_> {
                 (finished.result, finished.resumed) = (outcome.result, false);
                 return None;
             }
-            let is_last = outcome.result.shift_remove(LAST_ITEM).is_some();
+            let mut is_last = outcome.result.shift_remove(LAST_ITEM).is_some();
             self.add_item_variables(&mut outcome.result, control, index, item, &locals);
             new_variables = outcome.effects.iter().flat_map(Effect::variables).collect();
             if let Some(name) = &self.task.register {
                 let value = result::to_variable(&outcome.result);
-                new_variables.insert(name.clone(), Variable::Data(value));
+                match self.services.templar().growth().check(self.scope.host(), name, &value) {
+                    Ok(()) => {
+                        new_variables.insert(name.clone(), Variable::Data(value));
+                    }
+                    Err(error) => {
+                        outcome.result =
+                            result::from_failure(error.at(Some(&self.task.span)).into());
+                        self.add_item_variables(&mut outcome.result, control, index, item, &locals);
+                        is_last = true;
+                    }
+                }
             }
             let label =
                 self.label(control, item, &scope.with_locals(new_variables.clone()), &mut outcome);

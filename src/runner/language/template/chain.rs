@@ -6,11 +6,21 @@ use super::TemplateError;
 
 /// Maximum number of variables whose templates refer to each other.
 const MAX_DEPTH: usize = 1000;
+/// Number of changes of the context after which a variable must not need more than [`MAX_RENDERINGS`] others. A context
+/// renders each variable once, but every access to `hostvars` has a new one, so the work can double at each level.
+const DEEP_HOPS: usize = 8;
+const MAX_RENDERINGS: usize = 10_000;
 
 /// A variable that is being rendered.
 struct Rendering {
     context: usize,
     name: String,
+    /// Number of changes of the context in the chain up to here.
+    hops: usize,
+    /// Number of variables that were rendered for it, if it is the first with [`DEEP_HOPS`].
+    renderings: usize,
+    /// Error for all other variables that it needs. A template may read on after an error, such as in a list.
+    refusal: Option<TemplateError>,
 }
 
 thread_local! {
@@ -44,10 +54,43 @@ impl Level {
                     "variables refer to each other more than {MAX_DEPTH} levels deep"
                 )));
             }
-            chain.push(Rendering { context, name: name.to_owned() });
+            count_rendering(chain)?;
+
+            let hops =
+                chain.last().map_or(0, |last| last.hops + usize::from(last.context != context));
+            chain.push(Rendering {
+                context,
+                name: name.to_owned(),
+                hops,
+                renderings: 0,
+                refusal: None,
+            });
             Ok(Self)
         })
     }
+}
+
+/// Counts a variable that the chain needs. Fails if a deep one has needed too many.
+fn count_rendering(chain: &mut [Rendering]) -> Result<(), TemplateError> {
+    if let Some(refusal) = chain.first().and_then(|outermost| outermost.refusal.clone()) {
+        return Err(refusal);
+    }
+    let Some(deep) = chain.iter_mut().find(|outer| outer.hops == DEEP_HOPS) else { return Ok(()) };
+    deep.renderings += 1;
+    if deep.renderings <= MAX_RENDERINGS {
+        return Ok(());
+    }
+    let message = format!(
+        "cannot render '{}': it is too large, and needs more than {MAX_RENDERINGS} other variables",
+        deep.name
+    );
+    let help =
+        "check for variables that read another one from hostvars several times, at each level";
+    let refusal = TemplateError::new(message).with_help(Some(help.to_owned()));
+    if let Some(outermost) = chain.first_mut() {
+        outermost.refusal = Some(refusal.clone());
+    }
+    Err(refusal)
 }
 
 impl Drop for Level {
