@@ -19,13 +19,18 @@ def reason(project: Project, ansible: Transcript, kup_play: Transcript) -> str:
         return "handlers inherit from all imports around their role"
     has_other_order = sorted(ansible.lines) == sorted(kup_play.lines)
     may_repeat_run_once = "[handler reload] changed" in recent and '"run_once"' in text
-    if can_notify_earlier_handler(project) and (has_other_order or may_repeat_run_once):
+    may_inherit_notify = has_other_order and "[handler r" in recent and has_role_under_notify(project.files)
+    if may_inherit_notify or can_notify_earlier_handler(project) and (has_other_order or may_repeat_run_once):
         return "hosts stay in lockstep after a handler has notified an earlier one"
     if "decoy" in theirs and "parts/" in text:
         return "a file next to the including file comes first"
     has_stopped_earlier = re.search(r"\] (fatal|failed)", recent) and RECAP.match(ours) and not RECAP.match(theirs)
     if has_stopped_earlier and '"ignore_errors": "{{' in text and '"any_errors_fatal"' in text:
         return "any_errors_fatal renders ignore_errors"
+    more_tasks = {task for line in ansible.lines[index:] for task in re.findall(r"\[.*?\]", line)[:1]}
+    has_ignored_failure = any(re.search("ignored=[1-9]", line) for line in kup_play.lines)
+    if has_stopped_earlier and len(more_tasks) == 1 and has_ignored_failure and '"max_fail_percentage"' in text:
+        return "max_fail_percentage also stops a host whose failure is ignored"
     return ""
 
 
@@ -33,6 +38,13 @@ def can_notify_earlier_handler(project: Project) -> bool:
     plays = [play for document in project.files.values() if isinstance(document, list) for play in document if "handlers" in play]
     last = [play["handlers"][-1] for play in plays if play["handlers"]]
     return any(handler["name"] == "reload" and ("notify" in handler or "include_tasks" in handler) for handler in last)
+
+
+def has_role_under_notify(document: object) -> bool:
+    """Returns whether the handlers of a role inherit `notify` from a block or an import."""
+    if isinstance(document, dict):
+        return "notify" in document and '_role"' in json.dumps(document) or has_role_under_notify(list(document.values()))
+    return isinstance(document, list) and any(map(has_role_under_notify, document))
 
 
 def nested_imports(project: Project) -> set[str]:
