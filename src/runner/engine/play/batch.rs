@@ -9,7 +9,7 @@ use futures::future::{FutureExt, LocalBoxFuture};
 use super::batch_hosts::{BatchHosts, End};
 use super::debugger;
 use super::facts;
-use super::handlers::Handlers;
+use super::handlers::{Flush, Handlers};
 use super::meta;
 use super::outcome::Failures;
 use super::roles::Roles;
@@ -151,7 +151,7 @@ impl<'a> Batch<'a> {
         self.hosts.beyond_rescue.clear();
         self.run_items(items, hosts, Position::default()).await?;
         let hosts = self.hosts.names.clone();
-        self.flush_handlers(&hosts, false).await
+        self.flush_handlers(&hosts, Flush::EndOfSection).await
     }
 
     /// Runs tasks, blocks and roles. The future is boxed, because blocks contain items.

@@ -18,13 +18,23 @@ use crate::vars::{Layer, TaskLayers};
 /// Names of the handlers; None for a name that cannot be rendered.
 type Titles = [Option<String>];
 
+/// Occasion on which handlers run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Flush {
+    EndOfSection,
+    /// `meta: flush_handlers`. It is `rescuable` if an enclosing block handles failures.
+    Task {
+        rescuable: bool,
+    },
+}
+
 /// Handlers of a play, in the order in which they run.
 pub(super) struct Handlers {
     entries: Vec<Entry>,
     /// Names that hosts have notified since their handlers last ran. They are resolved when the
     /// handlers are flushed, because an include may add other handlers until then.
     notifications: HashMap<String, IndexSet<String>>,
-    /// Hosts that run no more handlers, because one of them failed.
+    /// Hosts that run no more handlers, because one of them failed at the end of a section.
     failed: HashSet<String>,
 }
 
@@ -235,13 +245,13 @@ impl Batch<'_> {
         }
     }
 
-    /// Runs the handlers that these hosts have notified. `rescuable` is true if an enclosing block
-    /// handles failures.
+    /// Runs the handlers that these hosts have notified.
     pub(super) async fn flush_handlers(
         &mut self,
         hosts: &[String],
-        rescuable: bool,
+        flush: Flush,
     ) -> Result<(), Stop> {
+        let rescuable = flush == Flush::Task { rescuable: true };
         let failed_before = self.hosts.states.failed();
         let finishing = self.hosts.states.finishing();
         let forced: Vec<String> = match self.has_forced_handlers()? {
@@ -280,12 +290,13 @@ impl Batch<'_> {
             }
             index += 1;
         }
-        // A host that fails in a handler runs no further handlers.
-        let again =
-            forced.into_iter().filter(|host| self.hosts.states.get(host) == HostState::Failed);
-        let failed_now: Vec<String> = again.collect();
-        self.handlers.failed.extend(failed_now);
-        self.handlers.failed.extend(self.hosts.states.failed().difference(&failed_before).cloned());
+        // After a failure in `meta: flush_handlers`, `force_handlers` still runs the remaining ones.
+        if flush == Flush::EndOfSection {
+            let states = &self.hosts.states;
+            let again = forced.into_iter().filter(|host| states.get(host) == HostState::Failed);
+            self.handlers.failed.extend(again);
+            self.handlers.failed.extend(states.failed().difference(&failed_before).cloned());
+        }
         self.hosts.states.stop_finishing(&finishing);
         Ok(())
     }

@@ -7,6 +7,7 @@ use serde_json::Value as Json;
 
 use super::batch::{Batch, Position};
 use super::batch_hosts::End;
+use super::handlers::Flush;
 use super::run::Stop;
 use super::task_info::task_info;
 use crate::engine::task::connection::Resolver;
@@ -81,7 +82,9 @@ async fn run_action(
             let error = task.span.error("flush_handlers cannot be used as a handler");
             return Err(Stop::Error(error.to_string()));
         }
-        MetaAction::FlushHandlers => batch.flush_handlers(hosts, position.rescuable).await?,
+        MetaAction::FlushHandlers => {
+            batch.flush_handlers(hosts, Flush::Task { rescuable: position.rescuable }).await?
+        }
         MetaAction::Noop => {}
         MetaAction::EndHost => hosts.iter().for_each(|host| batch.hosts.states.end(host)),
         MetaAction::EndRole => {
