@@ -22,14 +22,18 @@ def reason(project: Project, ansible: Transcript, kup_play: Transcript) -> str:
     may_inherit_notify = has_other_order and "[handler r" in recent and has_role_under_notify(project.files)
     if may_inherit_notify or can_notify_earlier_handler(project) and (has_other_order or may_repeat_run_once):
         return "hosts stay in lockstep after a handler has notified an earlier one"
+    failed_handler = re.compile(rf"{ours.partition(' ')[0]} .*\[handler .*\] (fatal|failed)")
+    if "[handler " in ours and '"rescue"' in text and any(map(failed_handler.match, ansible.lines[:index])):
+        return "the flush after a rescued handler begins with the first handler"
     if "decoy" in theirs and "parts/" in text:
         return "a file next to the including file comes first"
-    has_stopped_earlier = re.search(r"\] (fatal|failed)", recent) and RECAP.match(ours) and not RECAP.match(theirs)
-    if has_stopped_earlier and '"ignore_errors": "{{' in text and '"any_errors_fatal"' in text:
+    has_stopped = re.search(r"\] (fatal|failed)", recent) and RECAP.match(ours)
+    if has_stopped and not RECAP.match(theirs) and '"ignore_errors": "{{' in text and '"any_errors_fatal"' in text:
         return "any_errors_fatal renders ignore_errors"
+    # An include has no line, and only counts in the recap.
     more_tasks = {task for line in ansible.lines[index:] for task in re.findall(r"\[.*?\]", line)[:1]}
     has_ignored_failure = any(re.search("ignored=[1-9]", line) for line in kup_play.lines)
-    if has_stopped_earlier and len(more_tasks) == 1 and has_ignored_failure and '"max_fail_percentage"' in text:
+    if has_stopped and len(more_tasks) <= 1 and has_ignored_failure and '"max_fail_percentage"' in text:
         return "max_fail_percentage also stops a host whose failure is ignored"
     return ""
 
