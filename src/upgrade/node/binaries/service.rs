@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::wait::{self, Attempt, Limit};
-use kup_host::module_utils::{Context, Failure, commands};
+use kup_host::module_utils::{Context, Failure, commands, shell_words};
 use kup_host::version::Version;
 
 const PAUSE: Duration = Duration::from_millis(500);
@@ -23,7 +23,7 @@ pub(crate) struct Service<'a> {
 
 impl Service<'_> {
     /// Returns the values of a property of the unit. Most have one.
-    pub(crate) fn properties(self, name: &str) -> Vec<String> {
+    fn properties(self, name: &str) -> Vec<String> {
         let shown = commands::must(self.context, "systemctl", ["show", "-p", name, self.name]);
         let shown = shown.unwrap_or_default();
         let values = shown.lines().map(|line| line.trim_start_matches(&format!("{name}=")).trim());
@@ -34,20 +34,43 @@ impl Service<'_> {
         self.properties(name).pop().unwrap_or_default()
     }
 
+    /// Returns the path of the binary that the unit starts, and its description of the whole command.
+    pub(crate) fn command(self) -> Option<(String, String)> {
+        let command = self.property("ExecStart");
+        let path = command.split("path=").nth(1)?.split(' ').next()?.to_owned();
+        Some((path, command))
+    }
+
+    /// Returns the variables that the unit itself sets, as `NAME=VALUE`.
+    pub(crate) fn variables(self) -> Vec<String> {
+        shell_words::split(&self.property("Environment")).unwrap_or_default()
+    }
+
+    /// Returns the unit's readable files of variables, with their text.
+    pub(crate) fn environment_files(self) -> Vec<(PathBuf, String)> {
+        // Each is listed as `PATH (ignore_errors=no)`.
+        let files = self.properties("EnvironmentFiles").into_iter().filter_map(|line| {
+            let path = PathBuf::from(line.split(" (").next()?);
+            let text = fs::read_to_string(&path).ok()?;
+            Some((path, text))
+        });
+        files.collect()
+    }
+
     /// Returns the binary that the unit starts, without links. Fails if a new file there would not be the next to run.
     pub(crate) fn program(self) -> Result<PathBuf, Failure> {
         let name = self.name;
         let refuse = |reason: String| Failure::new(format!("cannot replace {name}: {reason}"));
-        let command = self.property("ExecStart");
-        let path = command.split("path=").nth(1).and_then(|rest| rest.split(' ').next());
-        let path = path.ok_or_else(|| refuse(format!("the host has no {name}.service")))?;
-        let program = fs::canonicalize(path).map_err(|error| refuse(format!("{path}: {error}")))?;
+        let (path, _) =
+            self.command().ok_or_else(|| refuse(format!("the host has no {name}.service")))?;
+        let program =
+            fs::canonicalize(&path).map_err(|error| refuse(format!("{path}: {error}")))?;
 
         // The kernel adds ` (deleted)` to a file that was replaced.
         let is_same = |running: PathBuf| {
             Path::new(running.to_string_lossy().trim_end_matches(" (deleted)")) == program
         };
-        if !Path::new(path).ends_with(name) || !self.running().is_none_or(is_same) {
+        if !Path::new(&path).ends_with(name) || !self.running().is_none_or(is_same) {
             return Err(refuse(format!("{name}.service starts it through {path}")));
         }
         if super::is_packaged(self.context, &program) {

@@ -2,7 +2,6 @@
 //!
 //! etcd refuses an unknown flag, but only logs an unknown variable. A variable with a former name would lose its effect.
 
-use std::fs;
 use std::path::PathBuf;
 
 use crate::binaries::{self, Release, Service};
@@ -32,15 +31,9 @@ impl Settings {
             RELEASES.into_iter().find(|own| old.minor < own.minor && own.minor == new.minor);
         let Some(release) = release else { return Ok(Self::default()) };
 
-        // Each is listed as `PATH (ignore_errors=no)`.
-        let files = service.properties("EnvironmentFiles").into_iter().filter_map(|line| {
-            let path = PathBuf::from(line.split(" (").next()?);
-            let text = fs::read_to_string(&path).ok()?;
-            Some((path, text))
-        });
         let has_gates_flag =
             flags::occurrences(&service.arguments()).iter().any(|flag| flag.name == GATES);
-        Self::new(release, &service.environment(), files.collect(), has_gates_flag)
+        Self::new(release, &service.environment(), service.environment_files(), has_gates_flag)
     }
 
     fn new(
@@ -158,7 +151,9 @@ fn with_new_names(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::binaries::Checksums;
     use crate::releases::etcd::{V3_6, V3_7};
+    use crate::testing::FakeNode;
 
     const FILE: &str = "# ETCD_EXPERIMENTAL_MEMORY_MLOCK=true\nETCD_PROXY=off\nETCD_ENABLE_V2=true\n\
                         ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=True\nETCD_FEATURE_GATES=\"LeaseCheckpoint=true\"\n\
@@ -184,6 +179,42 @@ mod tests {
                         ETCD_FEATURE_GATES=InitialCorruptCheck=True,LeaseCheckpoint=true\n";
         assert_eq!(renamed, [("etcd.env".into(), expected.to_owned())]);
         assert_eq!(with_new_names(expected), expected);
+    }
+
+    #[test]
+    fn rejected_flag_is_reported_with_its_successor() {
+        for (flag, hint) in [
+            ("-experimental-memory-mlock", "replace that flag with --memory-mlock=true"),
+            ("-enable-v2", "remove that flag"),
+        ] {
+            let node = FakeNode::new().with_program("systemctl", "echo MainPID=$(cat pid)");
+            node.write_manifest("etcd", "3.6.5", &[&format!("-{flag}=true")]);
+            let mut running = node.start("etcd");
+            node.write("/pid", &running.id().to_string());
+            let node = node.with_program(
+                "new",
+                &format!("echo flag provided but not defined: {flag} >&2; exit 2"),
+            );
+            let release = Release {
+                name: "etcd",
+                others: &[],
+                version: Version { major: 3, minor: 7, patch: 0 },
+                url: "",
+                checksums: &std::collections::BTreeMap::new(),
+                published: Checksums::File(""),
+                root: node.root(),
+            };
+            let program = release.program();
+            std::fs::create_dir_all(program.parent().expect("a parent")).expect("a directory");
+            std::os::unix::fs::symlink(node.path("/").with_file_name("new"), program)
+                .expect("a link");
+
+            let checked = check_flags(Service { name: "etcd", context: node.context() }, &release);
+            running.wait().expect("it exits with its input");
+
+            let failure = checked.expect_err("a refusal").to_string();
+            assert!(failure.contains(&format!("not defined: {flag}\nhint: {hint}")), "{failure}");
+        }
     }
 
     #[test]
