@@ -73,17 +73,26 @@ impl Source {
         *self == Self::default()
     }
 
-    /// Returns the reason why the settings cannot be used.
-    pub fn validate(&self) -> Result<(), String> {
+    /// Fails if the settings cannot be used.
+    pub fn validate(&self) -> Result<(), SourceError> {
         let runc = &self.runc_version.0;
         if !self.is_empty() && self.url.0.is_empty() {
-            return Err("it has no url".to_owned());
+            return Err(SourceError::NoUrl);
         }
         if !runc.is_empty() && Version::parse(runc).is_none() {
-            return Err(format!("expected a runc_version such as 1.3.3, not '{runc}'"));
+            return Err(SourceError::RuncVersion(runc.clone()));
         }
         Ok(())
     }
+}
+
+/// A reason why a [`Source`] cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum SourceError {
+    #[error("it has no url")]
+    NoUrl,
+    #[error("expected a runc_version such as 1.3.3, not '{0}'")]
+    RuncVersion(String),
 }
 
 /// The versions of runc on a host.
@@ -102,6 +111,19 @@ impl ContainerdArchive {
         let version = Text(version.to_owned());
         Call::new(&Self { state: State::Described, version, source, timeout: three_minutes() })
     }
+
+    fn version(&self) -> Result<Version, Failure> {
+        let text = &self.version.0;
+        self.source
+            .validate()
+            .map_err(|reason| Failure::new(format!("cannot use containerd_programs: {reason}")))?;
+        Version::parse(text).ok_or_else(|| {
+            hinted!(
+                "cannot download containerd {text}: an archive needs an exact version";
+                hint: "add the patch version to containerd_version"
+            )
+        })
+    }
 }
 
 impl Module for ContainerdArchive {
@@ -119,62 +141,75 @@ impl Module for ContainerdArchive {
     });
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
-        let version = self.version()?;
         let service = Service { name: CONTAINERD, context };
+        let installation =
+            Installation { task: &self, service, version: self.version()?, root: Root::HOST };
         match self.state {
-            State::Described => self.describe_host(service, version),
-            State::Installed if !context.check => self.install(service, version),
-            State::Downloaded | State::Installed => self.download(service, version),
+            State::Described => installation.describe(),
+            State::Installed if !context.check => installation.install(),
+            State::Downloaded | State::Installed => installation.download(),
         }
     }
 }
 
-impl ContainerdArchive {
-    fn describe_host(&self, service: Service, version: Version) -> Result<Outcome, Failure> {
+/// The work of a task on its host.
+#[derive(Clone, Copy)]
+struct Installation<'a> {
+    task: &'a ContainerdArchive,
+    service: Service<'a>,
+    version: Version,
+    root: Root<'a>,
+}
+
+impl Installation<'_> {
+    fn describe(&self) -> Result<Outcome, Failure> {
+        let Self { service, version, .. } = *self;
         service.program()?;
-        let runc = Runc::find(service, version, &self.source);
-        for release in self.releases(version, runc.as_ref()) {
+        let runc = Runc::find(service, version, &self.task.source);
+        for release in self.releases(runc.as_ref()) {
             release.checksum(service.context)?;
         }
         Ok(Outcome::from_output(&runc.as_ref().map(Runc::versions).unwrap_or_default()))
     }
 
-    fn download(&self, service: Service, version: Version) -> Result<Outcome, Failure> {
+    fn download(&self) -> Result<Outcome, Failure> {
+        let Self { service, version, .. } = *self;
         let context = service.context;
         if service.runs_at_least(version)? {
             return Ok(Outcome::default());
         }
 
-        let mut changed = self.state == State::Installed;
-        for release in self.releases(version, Runc::find(service, version, &self.source).as_ref()) {
+        let mut changed = self.task.state == State::Installed;
+        for release in self.releases(Runc::find(service, version, &self.task.source).as_ref()) {
             changed |= release.download(context)?;
         }
         if !context.check {
-            check_configuration(service, &self.containerd(version))?;
+            check_configuration(service, &self.containerd())?;
         }
         Ok(Outcome::changed(changed))
     }
 
-    fn install(&self, service: Service, version: Version) -> Result<Outcome, Failure> {
-        let (health, time) = (Cri(service.context), self.timeout.seconds());
-        let replacement = Replacement { service, health: &health, time, root: Root::HOST };
+    fn install(&self) -> Result<Outcome, Failure> {
+        let Self { service, version, .. } = *self;
+        let (health, time) = (Cri(service.context), self.task.timeout.seconds());
+        let replacement = Replacement { service, health: &health, time, root: self.root };
         let _lock = replacement.lock()?;
         let has_settled = replacement.settle()?;
 
         let changed = match service.runs_at_least(version)? {
             true => Ok(has_settled),
-            false => self.replace(&replacement, version).map(|()| true),
+            false => self.replace(&replacement).map(|()| true),
         };
         // After a failure, the next run may have another source.
-        let deleted = self.containerd(version).delete().and(self.runc(version).delete());
+        let deleted = self.containerd().delete().and(self.runc(version).delete());
         changed.and_then(|changed| deleted.map(|()| Outcome::changed(changed)))
     }
 
-    fn replace(&self, replacement: &Replacement, version: Version) -> Result<(), Failure> {
-        let service = replacement.service;
-        let (containerd, program) = (self.containerd(version), service.program()?);
-        let runc = Runc::find(service, version, &self.source);
-        for release in self.releases(version, runc.as_ref()) {
+    fn replace(&self, replacement: &Replacement) -> Result<(), Failure> {
+        let Self { service, version, .. } = *self;
+        let (containerd, program) = (self.containerd(), service.program()?);
+        let runc = Runc::find(service, version, &self.task.source);
+        for release in self.releases(runc.as_ref()) {
             release.require(service.context)?;
         }
         check_configuration(service, &containerd)?;
@@ -188,44 +223,32 @@ impl ContainerdArchive {
     }
 
     /// Returns the releases that the host needs.
-    fn releases(&self, version: Version, runc: Option<&Runc>) -> Vec<Release<'_>> {
+    fn releases(&self, runc: Option<&Runc>) -> Vec<Release<'_>> {
         let runc = runc.and_then(|runc| runc.new).map(|version| self.runc(version));
-        [self.containerd(version)].into_iter().chain(runc).collect()
+        [self.containerd()].into_iter().chain(runc).collect()
     }
 
-    fn version(&self) -> Result<Version, Failure> {
-        let text = &self.version.0;
-        self.source
-            .validate()
-            .map_err(|reason| Failure::new(format!("cannot use containerd_programs: {reason}")))?;
-        Version::parse(text).ok_or_else(|| {
-            hinted!(
-                "cannot download containerd {text}: an archive needs an exact version";
-                hint: "add the patch version to containerd_version"
-            )
-        })
-    }
-
-    fn containerd(&self, version: Version) -> Release<'_> {
+    fn containerd(&self) -> Release<'_> {
         Release {
             name: CONTAINERD,
             others: &["containerd-shim-runc-v2", "ctr"],
-            version,
-            url: &self.source.url.0,
-            checksums: &self.source.checksums,
+            version: self.version,
+            url: &self.task.source.url.0,
+            checksums: &self.task.source.checksums,
             published: Checksums::Suffix(".sha256sum"),
-            root: Root::HOST,
+            root: self.root,
         }
     }
 
     fn runc(&self, version: Version) -> Release<'_> {
-        let url = &self.source.runc_url.0;
+        let url = &self.task.source.runc_url.0;
         Release {
             name: RUNC,
             others: &[],
+            version,
             url: if url.is_empty() { RUNC_URL } else { url },
             published: Checksums::File("runc.sha256sum"),
-            ..self.containerd(version)
+            ..self.containerd()
         }
     }
 }
@@ -307,7 +330,77 @@ fn has_cri(plugins: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
+    use sha2::Sha256;
+
     use super::*;
+    use kup_host::module_utils::files::digest_of;
+    use kup_host::module_utils::programs::architecture;
+    use kup_host::module_utils::testing::FakeHost;
+
+    const VERSION: Version = Version { major: 2, minor: 1, patch: 4 };
+
+    /// Returns a host with containerd 1.7 and runc 1.1, on which packages own the files that match a pattern.
+    fn host(packaged: &str) -> FakeHost {
+        let owns = format!("case $* in {packaged}) ;; *) exit 1 ;; esac");
+        let containerd = r#"[ "$1" = config ] && echo "BinaryName = \"${0%/*}/runc\"" || echo containerd v1.7.27"#;
+        let host = FakeHost::new()
+            .program(
+                "systemctl",
+                r#"[ "$3" != ExecStart ] || echo "ExecStart={ path=${0%/*}/containerd ; }""#,
+            )
+            .program("containerd", containerd)
+            .program("runc", "echo runc version 1.1.12");
+        let managers = ["apt-get", "dnf", "dpkg-query", "rpm", "zypper"];
+        managers.into_iter().fold(host, |host, name| host.program(name, &owns))
+    }
+
+    #[test]
+    fn rejected_configuration_changes_nothing() {
+        let new = r#"[ "$1" = --version ] && echo containerd v2.1.4 || { echo unknown plugin aufs >&2; exit 1; }"#;
+        let host = host("*/runc").program("new", new);
+        let (root, before) =
+            (host.path("root"), fs::read(host.path("containerd")).expect("a file"));
+        let checksum = digest_of::<Sha256>(&host.path("new")).expect("a checksum");
+        let source = Source {
+            url: Text(format!("file://{}", host.path("new").display())),
+            checksums: [(format!("containerd-{VERSION}-{}", architecture()), checksum)].into(),
+            ..Source::default()
+        };
+        let task = ContainerdArchive {
+            state: State::Installed,
+            version: Text(VERSION.to_string()),
+            source,
+            timeout: Number(0),
+        };
+        let service = Service { name: CONTAINERD, context: &host.context };
+        let installation =
+            Installation { task: &task, service, version: VERSION, root: Root::new(&root) };
+
+        for result in [installation.download(), installation.install()] {
+            let failure = result.expect_err("a refusal");
+            assert!(failure.msg.ends_with("configuration: unknown plugin aufs"), "{failure}");
+        }
+
+        assert_eq!(fs::read(host.path("containerd")).expect("a file"), before);
+        assert!(!host.log().iter().any(|line| line.contains("restart") || line.contains("stop")));
+        assert!(!installation.containerd().program().exists());
+    }
+
+    #[test]
+    fn runc_of_a_package_is_left_alone() {
+        for (packaged, new, lacking) in
+            [("none", Some("1.3.6"), None), ("*/runc", None, Some("1.3.0"))]
+        {
+            let host = host(packaged);
+            let service = Service { name: CONTAINERD, context: &host.context };
+
+            let runc = Runc::find(service, VERSION, &Source::default()).expect("a runc").versions();
+
+            assert_eq!((runc.new.as_deref(), runc.lacking.as_deref()), (new, lacking));
+        }
+    }
 
     #[test]
     fn only_the_plugin_for_the_kubelet_counts() {

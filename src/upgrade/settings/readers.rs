@@ -129,7 +129,7 @@ fn text(value: &Json) -> &str {
 
 fn containerd_programs(value: &Json) -> Verdict {
     let source = Source::deserialize(value).map_err(|error| error.to_string())?;
-    source.validate().map(|()| Vec::new())
+    source.validate().map(|()| Vec::new()).map_err(|error| error.to_string())
 }
 
 fn etcd_programs(value: &Json) -> Verdict {
