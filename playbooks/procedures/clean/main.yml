@@ -58,3 +58,8 @@
     - name: Delete root's agent
       raw: "{{ kup_delete_agent }}"
       become: true
+
+    # A later run downloads them again. The previous binaries of an unfinished replacement are in /var/lib/kup-play.
+    - name: Delete the downloaded binaries of containerd, runc and etcd
+      raw: "d=/var/cache/kup-play/binaries; if [ -O $d ]; then rm -rf $d; fi"
+      become: true

@@ -13,7 +13,7 @@ use crate::cli::runner::procedure::{Assignment, Invocation};
 use crate::journal::{History, State, Store};
 use crate::upgrade::playbooks::builtin;
 
-/// Removes the agents from hosts, and old journals from this machine.
+/// Removes the agents and downloaded binaries from hosts, and old journals from this machine.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play clean", version, args_override_self = false)]
 pub(super) struct Options {
