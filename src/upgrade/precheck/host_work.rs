@@ -356,10 +356,11 @@ pub(super) fn lines(work: &HostsWork) -> Vec<String> {
         .map(|(summary, hosts)| format!("In the same drain, on {}: {summary}.", few(hosts)));
     let rollback =
         (!hosts.is_empty()).then(|| "A rollback keeps the updates of the hosts.".to_owned());
-    archive_lines(work).chain(lines).chain(rollback).collect()
+    lines.chain(rollback).collect()
 }
 
-fn archive_lines(work: &HostsWork) -> impl Iterator<Item = String> {
+/// Describes where the hosts without a package get their new containerd.
+pub(super) fn archive_lines(work: &HostsWork) -> impl Iterator<Item = String> {
     let mut hosts = BTreeMap::<Option<&str>, Vec<&str>>::new();
     for (host, work) in work {
         if work.uses_containerd_archive && work.changes_containerd {

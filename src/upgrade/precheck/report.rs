@@ -111,6 +111,10 @@ impl Report {
         let route = route::from_world(world, &steps, ignore);
         let needs_package =
             !containerd.is_empty() && host_work::needs_containerd_package(&world.plan.host_work);
+        // A soak leaves containerd to its second step.
+        let archives =
+            host_work::archive_lines(&world.plan.host_work).filter(|_| !containerd.is_empty());
+        let updates = archives.chain(host_work::lines(&world.plan.host_work)).collect();
         Self {
             downloads: downloads::from_world(world, &route, needs_package),
             etcd: etcd_path::from_world(world),
@@ -129,7 +133,7 @@ impl Report {
             emulates: world.plan.step.emulated(world.target).map(emulation::text),
             forecast: outages::forecast(world),
             renewed_keys: packages::renewing_hosts(world),
-            updates: host_work::lines(&world.plan.host_work),
+            updates,
             left: world.upgrade().map(|plan| plan.left).unwrap_or_default(),
             ..report
         }
