@@ -4,6 +4,7 @@ use serde_json::{Value as Json, json};
 
 use crate::cluster::Cluster;
 use crate::support::files::containing;
+use crate::support::released::WITH_INLINE_ROLLBACK;
 use crate::support::versions::{minor, new};
 
 /// Counts its runs. It prints the file `answer-N` in its Nth run if there is one, and otherwise `answer`.
@@ -94,4 +95,22 @@ fn kubeconfig_works_with_one_login_and_shows_no_secret() {
 
     let rejected = precheck.file("logins", "").file("answer", answer(json!({"token": "revoked"})));
     assert!(!rejected.start().end().is_success() && visitor.read("logins").len() <= 3);
+}
+
+#[test]
+fn containerd_archive_is_announced_only_by_a_run_that_installs_it() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1"]);
+    let settings =
+        "containerd_version: 2.1.4\ncontainerd_programs: {url: 'http://127.0.0.1:1/{version}'}\n";
+    let user = || hosts.user(&cluster).file("group_vars/all.yml", settings);
+
+    let refused = user().with_released_playbooks(WITH_INLINE_ROLLBACK).upgrade().code(5).run();
+    refused.assert_message("this copy of the playbooks does not use containerd_programs");
+    assert_eq!(hosts.calls(), []);
+
+    hosts.change("cp1", |host| host.system.has_plain_containerd = true);
+    let (plan, line) =
+        (user().args("plan --to").arg(minor(new())), "comes from containerd_programs");
+    plan.run().assert_message(line);
+    plan.arg("--soak").run().assert_no_message(line);
 }

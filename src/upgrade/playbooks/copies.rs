@@ -286,7 +286,7 @@ pub(crate) struct Unused {
 
 impl Unused {
     pub(crate) fn contains(&self, name: &str) -> bool {
-        self.words.contains(name)
+        self.words.contains(name) || self.words.contains(proof_of_use(name))
     }
 
     pub(crate) fn settings(&self) -> UsedSettings {
@@ -297,8 +297,14 @@ impl Unused {
     pub(crate) fn is_known_elsewhere(&self, name: &str) -> bool {
         let mut paths =
             self.roots.iter().flat_map(|root| builtin::names().map(|own| root.join(own)));
-        paths.any(|path| Playbook::read(&path).words(self.is_current).contains(name))
+        paths.any(|path| Playbook::read(&path).words(self.is_current).contains(proof_of_use(name)))
     }
+}
+
+/// Returns the word that shows that playbooks obey a setting. `containerd_programs` also feeds the plan, so a copy without its
+/// module would announce a change that it cannot make.
+fn proof_of_use(name: &str) -> &str {
+    if name == "containerd_programs" { "containerd_archive" } else { name }
 }
 
 /// Returns the settings that a built-in playbook uses.

@@ -200,7 +200,8 @@ impl Script {
                 ..facts(host)
             }),
             "boot_host" => json!({"obstacles": host.system.obstacles}),
-            "containerd_change" => System::containerd(),
+            "containerd_change" => host.system.containerd(),
+            "containerd_archive" => json!({}),
             "kube_versions" => json!({"versions": self.offered, "errors": {}}),
 
             "kubelet_status" => {

@@ -15,6 +15,8 @@ pub(crate) struct System {
     pub(crate) obstacles: Vec<Obstacle>,
     /// A file system that is below the threshold of its kubelet.
     pub(crate) full_disk: Option<Disk>,
+    /// Whether no package owns its containerd.
+    pub(crate) has_plain_containerd: bool,
     /// The states of `host_updates` that have changed it.
     pub(crate) steps: Vec<String>,
 }
@@ -32,7 +34,11 @@ impl System {
         json!(updates)
     }
 
-    pub(super) fn containerd() -> Json {
-        json!(Usage { version: Some("1.7.27".to_owned()), ..Usage::default() })
+    pub(super) fn containerd(&self) -> Json {
+        json!(Usage {
+            version: Some("1.7.27".to_owned()),
+            is_unpackaged: self.has_plain_containerd,
+            ..Usage::default()
+        })
     }
 }
