@@ -890,7 +890,7 @@ argument_specs:
         type: dict
         default: {}
         feeds: [etcd_archive.source]
-        description: "`upgrade-etcd.yml`: release of etcd, for members that run as `etcd.service` on the control plane nodes."
+        description: "`upgrade-etcd.yml`: release of etcd, for members that run as `etcd.service` on control plane nodes or in the group `etcd`."
         options:
           version:
             type: str

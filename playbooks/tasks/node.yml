@@ -64,7 +64,7 @@
 
         - name: Wait until the node is Ready
           node_ready: {kubelet_version: "{{ kup.node.kubelet_version }}", timeout: "{{ ready_timeout }}"}
-          when: kup.node.has_api
+          when: kup.node.has_api and kup.node.gate != 'etcd'
 
         - import_tasks: node-test.yml
   always:

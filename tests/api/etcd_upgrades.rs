@@ -1,4 +1,4 @@
-//! `upgrade-etcd.yml` on three scripted control plane hosts.
+//! `upgrade-etcd.yml` on three scripted control plane hosts, and on real members that have hosts of their own.
 
 use crate::cluster::{Call, Cluster};
 use crate::hooks::closed_window;
@@ -10,6 +10,8 @@ const MEMBERS: [&str; 3] = ["cp1", "cp2", "cp3"];
 fn members_get_the_window_and_the_hooks_and_a_failure_stops_the_rest() {
     let (cluster, hosts) = Cluster::with_hosts(&MEMBERS);
     let user = hosts.user(&cluster).with_hooks();
+    // An image concerns only the control plane nodes.
+    user.file("inventory", user.read("inventory") + "[etcd]\ncp1\nother\n");
     let to =
         |tag: &str| user.args(&format!("upgrade-etcd.yml -e etcd_image=etcd:{tag}")).using_hooks();
     let upgrade = to("3.5.26-0");
@@ -40,5 +42,38 @@ fn members_get_the_window_and_the_hooks_and_a_failure_stops_the_rest() {
     upgrade.run();
     assert_eq!(upgraded(), [true; 3]);
     assert_eq!(user.take_hooks(), of_nodes(&["cp2", "cp3"]));
+    cluster.assert_restored();
+}
+
+#[test]
+fn members_without_a_control_plane_are_upgraded_one_at_a_time() {
+    let cluster = Cluster::with_nodes(&["cp1", "cp2", "w1"].map(str::to_owned));
+    let hosts = cluster.etcd_hosts();
+    let upgrade = hosts.upgrade("later");
+    let inventory = hosts.user.read("inventory");
+    let with_inventory = |text: String| upgrade.file("other", text).args("-i other");
+    let with_host_off = |host: &str| {
+        let ssh = "ansible_connection=ssh ansible_host=127.0.0.1 ansible_port=1";
+        with_inventory(inventory.replace(&format!("\n{host} "), &format!("\n{host} {ssh} ")))
+    };
+
+    let refused = with_inventory(inventory.replace("\ne3", "\n#")).code(2).run();
+    refused.assert_message("no host of the inventory runs member etcd2");
+    with_host_off("w1").args("--limit e3").code(2).run().assert_message("w1 cannot be asked");
+    upgrade.args("--check --limit e3").run().assert_message("on e3.");
+    assert_eq!(hosts.take_restarts(), [""; 0]);
+
+    hosts.upgrade("broken").code(2).run().assert_message("The previous etcd runs again");
+    assert_eq!(hosts.take_restarts(), ["w1", "w1"]);
+    assert!(hosts.user.path("w1/var/backups/kup-play").exists());
+
+    upgrade.args("--limit e2").run();
+    assert_eq!(hosts.take_restarts(), ["e2"]);
+
+    with_host_off("cp1").run();
+    assert_eq!(hosts.take_restarts(), ["w1", "e3"]);
+
+    upgrade.run();
+    assert_eq!(hosts.take_restarts(), [""; 0]);
     cluster.assert_restored();
 }

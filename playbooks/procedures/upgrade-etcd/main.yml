@@ -1,10 +1,11 @@
 # kup-play: procedures/upgrade-etcd/main.yml
 # Upgrades only etcd, one member at a time: static pods to a later patch version, services also to the next minor
-# version. Upgrades of Kubernetes may require it first: see docs/reference/precheck.md.
+# version. Services can also be on other hosts of the group etcd. Upgrades of Kubernetes may require it first: see
+# docs/reference/precheck.md.
 #   kup-play upgrade-etcd.yml -i inventory.yml -e etcd_image=registry.k8s.io/etcd:3.6.11-0
 #   kup-play upgrade-etcd.yml -i inventory.yml -e '{etcd_programs: {version: 3.6.11}}'
 - name: Plan the upgrade of etcd
-  hosts: kube_control_plane
+  hosts: "kube_control_plane{{ ':etcd' if 'etcd' in groups else '' }}"
   any_errors_fatal: true
   become: true
   gather_facts: false
@@ -14,11 +15,15 @@
     kup_is_earlier: "{{ kup_new_tag | regex_replace('^v', '') is version(kup_old_tag | regex_replace('^v', ''), '<') }}"
     # A host that went down during a run has not undone an image that does not start.
     kup_is_down: "{{ kup_etcd_before.etcd.error | default(none) is not none and not kup_etcd_before.etcd.lacks_client }}"
+    kup_planes: "{{ ansible_play_hosts | select('in', groups.kube_control_plane) | list }}"
     kup_outdated: >-
       {{ kup_etcd_plan.order | select('in', ansible_play_hosts) | list if etcd_programs else
-         ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, ['kup_etcd_before', 'member', 'image']))
+         kup_planes | zip(kup_planes | map('extract', hostvars, ['kup_etcd_before', 'member', 'image']))
          | rejectattr('1', 'equalto', etcd_image) | map('first') | list }}
   tasks:
+    - meta: end_host
+      when: etcd_image | length > 0 and 'kube_control_plane' not in group_names
+
     - name: Check that an image is given
       assert:
         that: (etcd_image | length > 0) != (etcd_programs | length > 0)
@@ -70,8 +75,10 @@
     - name: Prepare the members that are services
       when: etcd_programs | length > 0
       block:
+        # The next task fails unless the host of each member answers.
         - name: Finish an interrupted installation
           etcd_archive: {state: settled}
+          ignore_unreachable: true
           throttle: 1
 
         - name: Check that all members can get this version
@@ -96,32 +103,37 @@
 
         - name: Find a healthy member of etcd
           etcd_cluster: {purpose: backup}
+          when: etcd_image | length > 0
 
         - import_tasks: ../../tasks/etcd-snapshot.yml
 
 - name: Upgrade etcd
-  hosts: kube_control_plane
+  hosts: "kube_control_plane{{ ':etcd' if 'etcd' in groups else '' }}"
   serial: 1
   become: true
   gather_facts: false
   tasks:
+    - meta: end_host
+      when: etcd_image | length > 0 and 'kube_control_plane' not in group_names
+
     - when: inventory_hostname in kup_etcd_plan.order if etcd_programs else kup_etcd_before.member.image != etcd_image
       block:
         - import_tasks: ../../tasks/node.yml
           vars:
             node_procedure: upgrade-etcd
             node_steps: ../procedures/upgrade-etcd/steps.yml
-            node_gate: components
+            node_gate: "{{ 'components' if 'kube_control_plane' in group_names else 'etcd' }}"
             node_drain: false
 
     # Also after an interrupted run, which has changed only the manifest.
     - import_tasks: ../../tasks/node-name.yml
+      when: etcd_image | length > 0
 
     - name: Wait until the member runs the new version
       control_plane_ready: {node: "{{ kup.node.name }}", components: [etcd], images: {etcd: "{{ etcd_image }}"}, timeout: "{{ ready_timeout }}"}
       when: etcd_image | length > 0
 
-    - when: etcd_programs | length > 0 and not ansible_check_mode
+    - when: etcd_programs | length > 0 and inventory_hostname in kup_etcd_plan.order and not ansible_check_mode
       block:
         - name: Read the versions of the members
           etcd_cluster: {purpose: upgrade, version: "{{ etcd_programs.version }}"}
@@ -134,7 +146,7 @@
             quiet: true
 
 - name: Verify the cluster
-  hosts: kube_control_plane
+  hosts: "kube_control_plane{{ ':etcd' if 'etcd' in groups else '' }}"
   become: true
   gather_facts: false
   tasks:

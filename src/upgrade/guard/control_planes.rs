@@ -21,6 +21,16 @@ pub(super) async fn etcd(context: &Context, plane: &str) -> Result<Option<Etcd>,
     }
 }
 
+/// Returns the reasons why etcd cannot do without the member of the task's host, which has no control plane.
+pub(super) async fn standalone_etcd_problems(context: &Context) -> Vec<String> {
+    let host = &context.host;
+    match context.call(host, EtcdStatus::standalone()).await.map(|status| status.etcd) {
+        Ok(Some(etcd)) => etcd_problems(&etcd),
+        Ok(None) => vec![format!("cannot query etcd on {host}: it needs etcd.service and etcdctl")],
+        Err(error) => vec![format!("cannot query etcd on {host}: {}", error.message())],
+    }
+}
+
 /// Fails if the control plane nodes have different clusters of etcd. The others are asked only if a member is missing.
 pub(super) async fn refuse_split(
     context: &Context,

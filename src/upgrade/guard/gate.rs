@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::control_planes::{
     apiservers, etcd, etcd_problems, outdated_apiservers, refuse_split, slow_etcd,
+    standalone_etcd_problems,
 };
 use super::data::Data;
 use super::new_kubelets::NewKubelets;
@@ -126,6 +127,8 @@ enum Conditions {
     Drain,
     /// Only databases and storage, and only while the API answers.
     Data,
+    /// For a host that runs a member of etcd and no control plane: all members, the API, and alerts.
+    Etcd,
 }
 
 /// The state of one wait.
@@ -287,6 +290,7 @@ impl Gate<'_> {
     ) -> Result<(Vec<Reason>, Vec<String>), Error> {
         // In check mode, no earlier node was drained that the cluster would have to recover from.
         match self.conditions {
+            Conditions::Etcd => return Ok((Box::pin(self.look_for_etcd(api)).await, Vec::new())),
             Conditions::Data if self.context.check => return Ok(Default::default()),
             _ if self.context.check => {
                 return Box::pin(self.look_for(Conditions::Components, api, leaders, data)).await;
@@ -330,6 +334,24 @@ impl Gate<'_> {
         }
         let (reasons, warnings) = data.of_operators().await;
         (reasons, [unawaited, warnings].concat())
+    }
+
+    /// Checks that the cluster can do without a member whose host has no control plane. No node goes down with it.
+    async fn look_for_etcd(&self, api: &Api) -> Vec<Reason> {
+        let context = self.context;
+        let mut reasons = standalone_etcd_problems(context).await;
+        reasons
+            .extend(api.ready().await.err().map(|error| format!("the API is not ready: {error}")));
+        reasons.extend(self.alerts().await);
+        reasons.into_iter().map(Reason::safety).collect()
+    }
+
+    async fn alerts(&self) -> Vec<String> {
+        let Self { settings, context, .. } = self;
+        match settings.prometheus_url.as_ref().filter(|url| !url.0.is_empty()) {
+            Some(url) => alerts::reasons(context, &url.0, &settings.prometheus_query.0).await,
+            None => Vec::new(),
+        }
     }
 
     async fn look_for(
@@ -418,9 +440,7 @@ impl Gate<'_> {
         let mut counted = workers.clone();
         counted.retain(|worker| self.limit.is_some() || !settings.absent.0.contains(worker));
         reasons.extend(availability_problem(nodes, &counted, batch, self.limit));
-        if let Some(url) = settings.prometheus_url.as_ref().filter(|url| !url.0.is_empty()) {
-            reasons.extend(alerts::reasons(context, &url.0, &settings.prometheus_query.0).await);
-        }
+        reasons.extend(self.alerts().await);
         Ok((reasons, slow))
     }
 }
@@ -431,7 +451,14 @@ impl UpgradeGuard {
         let Roles { control_planes: planes, workers } =
             Roles::from_groups(context, &self.control_planes.0, &self.workers.0);
         let batch = cluster::hosts_in(context, "ansible_play_batch");
-        if let Some(host) =
+        if self.conditions == Some(Conditions::Etcd) {
+            if batch.len() > 1 {
+                return Err(Error::failed(format!(
+                    "cannot restart several members of etcd at once: the batch contains {}",
+                    batch.join(", ")
+                )));
+            }
+        } else if let Some(host) =
             batch.iter().find(|host| !planes.contains(host) && !workers.contains(host))
         {
             return Err(self.unknown_role(host));

@@ -15,6 +15,9 @@ pub(crate) use cluster::{CONTROL_PLANES, WORKERS};
 pub(crate) use cluster_name::cluster_name;
 pub(crate) use usual_groups::ROLE_FROM;
 
+/// Group with the hosts of etcd, as Kubespray names it.
+pub(crate) const ETCD_HOSTS: &str = "etcd";
+
 #[derive(Debug)]
 pub(super) struct Nodes;
 

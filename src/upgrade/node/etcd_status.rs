@@ -22,6 +22,9 @@ pub struct EtcdStatus {
     /// On a host with a static pod of etcd, return only its settings, without a request to it. Default: `false`.
     #[serde(default)]
     only_member: Flag,
+    /// On a host without a control plane, ask its `etcd.service`, whichever cluster uses that. Default: `false`.
+    #[serde(default)]
+    standalone: Flag,
 }
 
 /// etcd as a host sees it.
@@ -40,6 +43,9 @@ pub struct Status {
     /// Peer URLs of the members that the database of the static pod lists, while etcd does not answer.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub stored_members: BTreeSet<String>,
+    /// Client URLs of the external etcd that the host's API server uses.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub endpoints: Vec<String>,
 }
 
 impl Status {
@@ -52,6 +58,10 @@ impl Status {
 impl EtcdStatus {
     pub fn call() -> Call<Status> {
         Call::new(&Self::default())
+    }
+
+    pub fn standalone() -> Call<Status> {
+        Call::new(&Self { standalone: Flag(true), ..Self::default() })
     }
 }
 
@@ -66,6 +76,18 @@ impl Module for EtcdStatus {
             return Ok(Outcome::from_output(&Status { member, ..Status::default() }));
         }
 
+        if self.standalone.0
+            && let Some(service) = LocalMember::standalone(context, Root::HOST)
+        {
+            let etcd = etcd::external_status(context, &service);
+            return Ok(Outcome::from_output(&Status {
+                etcd,
+                service: Some(service),
+                ..Status::default()
+            }));
+        }
+
+        let endpoints = etcd::endpoints(Root::HOST);
         let service =
             LocalMember::external(context, Root::HOST).filter(|member| member.service.is_some());
         let etcd = etcd::status(context, Root::HOST);
@@ -78,7 +100,7 @@ impl Module for EtcdStatus {
         let proof = is_absent.then(|| {
             Protection::Snapshot.impossible("etcd is external, and the host has no etcdctl")
         });
-        Ok(Outcome::from_output(&Status { etcd, member, service, stored_members })
+        Ok(Outcome::from_output(&Status { etcd, member, service, stored_members, endpoints })
             .with_proofs(proof))
     }
 }

@@ -166,7 +166,7 @@ fn external(world: &World, etcd: &Etcd) -> Option<Finding> {
         let command = format!("upgrade-etcd.yml -e '{{etcd_programs: {{version: {oldest}}}}}'");
         let fix = match is_service {
             true => format!("upgrade etcd first:\n{}", world.plan.command(&command)),
-            false => "upgrade etcd with its own tools first".to_owned(),
+            false => "upgrade etcd with its own tools first, or with upgrade-etcd.yml if it is etcd.service in the group etcd".to_owned(),
         };
         return Some(Finding::warning(Id::EtcdExternal, "etcd", evidence).fix(fix));
     }

@@ -790,8 +790,8 @@ etcd-external:
     The upgrade leaves an external etcd alone. Without etcdctl on the control plane nodes, kup-play can neither check it
     nor take snapshots.
   fix: >-
-    If etcd is too old, upgrade it first: with `upgrade-etcd.yml` and `etcd_programs` if it is a service of the control
-    plane nodes, or else with its own tools. Install etcdctl on the control plane nodes if it is missing.
+    If etcd is too old, upgrade it first: with `upgrade-etcd.yml` and `etcd_programs` if it runs as `etcd.service`,
+    or else with its own tools. Install etcdctl on the control plane nodes if it is missing.
 
 etcd-not-local:
   severity: error

@@ -5,6 +5,7 @@ mod breakpoint;
 mod client;
 mod containers;
 mod control_plane;
+mod etcd_hosts;
 mod history;
 mod holds;
 mod hosts;

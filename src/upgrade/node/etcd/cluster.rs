@@ -70,7 +70,7 @@ pub struct Member {
 /// with etcdctl.
 pub(crate) fn status(context: &Context, root: Root) -> Option<Etcd> {
     if !fs::exists(root.path(layout::ETCD_MANIFEST)).unwrap_or(false) {
-        return external_status(context, root);
+        return external_status(context, &LocalMember::external(context, root)?);
     }
     let member = LocalMember::find(context, root, None, None);
     let quota = member.quota.filter(|quota| *quota > 0).unwrap_or(QUOTA);
@@ -84,16 +84,16 @@ pub(crate) fn status(context: &Context, root: Root) -> Option<Etcd> {
     })
 }
 
-fn external_status(context: &Context, root: Root) -> Option<Etcd> {
-    let member = LocalMember::external(context, root)?;
-    let client = Client::find(context, &member).ok()?;
+/// Returns the status as a member that kubeadm does not manage sees it, or `None` if the host cannot ask it.
+pub(crate) fn external_status(context: &Context, member: &LocalMember) -> Option<Etcd> {
+    let client = Client::find(context, member).ok()?;
     let quota = match (member.quota, &member.service) {
         (Some(quota), _) if quota > 0 => quota,
         (_, Some(_)) => QUOTA,
         // Not known.
         (_, None) => 0,
     };
-    match ask(context, &member, &client) {
+    match ask(context, member, &client) {
         Ok(etcd) => Some(Etcd { quota, external: true, ..etcd }),
         // The apiserver's user may have access to its keys only.
         Err(failure) if failure.msg.contains("permission denied") => None,

@@ -1,25 +1,23 @@
 //! An etcd that kubeadm does not manage (`etcd.external` in its ClusterConfiguration), which may be a service of the
-//! control planes. kubeadm passes its endpoints and certificates to the apiserver.
+//! control planes or of other hosts. kubeadm passes its endpoints and certificates to the apiserver.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::net::TcpStream;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use super::member::{Credentials, LocalMember};
+use crate::binaries::Service;
 use crate::flags;
-use crate::layout::{API_SERVER, Root};
+use crate::layout::{API_SERVER, ETCD, Root};
 use crate::static_pod::{self, Manifest};
-use kup_host::module_utils::process::{Output, Process};
+use kup_host::module_utils::Context;
+use kup_host::module_utils::process::Process;
 use kup_host::module_utils::resolve::addresses;
-use kup_host::module_utils::{Context, shell_words};
 use kup_host::version::Version;
 
 /// The endpoint of the member that kubeadm would manage.
 const MANAGED: &str = "https://127.0.0.1:2379";
-/// Name of the service.
-const SERVICE: &str = "etcd";
 /// Time to wait for a connection to an endpoint.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -32,7 +30,8 @@ impl LocalMember {
         }
         let manifest = static_pod::manifest(root, API_SERVER)?;
         let (endpoints, client) = used_by_apiserver(&manifest)?;
-        if let Some(service) = Service::read(context).and_then(|service| service.member(&endpoints))
+        if let Some(service) =
+            Settings::read(context).and_then(|service| service.member(&endpoints))
         {
             return Some(Self { client: Some(client), ..service });
         }
@@ -40,6 +39,22 @@ impl LocalMember {
         let endpoint = reachable.or(endpoints.first())?.clone();
         Some(Self { endpoint, client: Some(client), ..Self::default() })
     }
+
+    /// Returns the member that is a service of a host without a control plane. The host cannot tell which cluster uses it.
+    pub(crate) fn standalone(context: &Context, root: Root) -> Option<Self> {
+        if [ETCD, API_SERVER].iter().any(|name| static_pod::path(root, name).is_some()) {
+            return None;
+        }
+        let settings = Settings::read(context)?;
+        let endpoint = settings.client_urls().next()?;
+        Some(Self { client: settings.credentials(), ..settings.member(&[endpoint.to_owned()])? })
+    }
+}
+
+/// Returns the endpoints of the external etcd that the apiserver of this host uses.
+pub(crate) fn endpoints(root: Root) -> Vec<String> {
+    let used = static_pod::manifest(root, API_SERVER).as_ref().and_then(used_by_apiserver);
+    used.map(|(endpoints, _)| endpoints).unwrap_or_default()
 }
 
 /// Returns the endpoints and the certificates in the apiserver's manifest, unless they are those of a member that
@@ -67,44 +82,72 @@ fn is_reachable(endpoint: &str, context: &Context) -> bool {
 }
 
 /// Settings of the service.
-struct Service {
+struct Settings {
     /// Options by their name, such as `data-dir`.
     options: BTreeMap<String, String>,
+    /// Options for etcdctl among its variables, such as `cacert`. Kubespray writes them.
+    client_options: BTreeMap<String, String>,
     version: Option<Version>,
 }
 
-impl Service {
+impl Settings {
     fn read(context: &Context) -> Option<Self> {
-        let show = |property: &str| {
-            let words = ["show", "-p", property, SERVICE];
-            let shown = Process::new("systemctl").args(words).in_context(context).run().ok();
-            let shown = shown.filter(Output::success)?.stdout;
-            Some(shown.trim().split_once('=')?.1.to_owned())
-        };
-        let command = show("ExecStart").filter(|command| !command.is_empty())?;
-        let files = show("EnvironmentFiles").unwrap_or_default();
-        // One line for each file: PATH (ignore_errors=no)
-        let files = files.lines().filter_map(|line| {
-            let path = line.trim_start_matches("EnvironmentFiles=").split(" (").next()?;
-            fs::read_to_string(path).ok()
-        });
-        let environment = show("Environment").unwrap_or_default();
-        let environment = shell_words::split(&environment).unwrap_or_default().join("\n");
-        let texts: Vec<_> = std::iter::once(environment).chain(files).collect();
-        let program = command.split("path=").nth(1)?.split(' ').next()?;
+        let service = Service { name: ETCD, context };
+        let (program, command) = service.command()?;
+        let files = service.environment_files().into_iter().map(|(_, text)| text);
+        let texts: Vec<_> = service.variables().into_iter().chain(files).collect();
+
         let asked = Process::new(program).arg("--version").in_context(context).run().ok();
         let version = asked.as_ref().and_then(|output| super::tool::parse_version(&output.stdout));
-        Some(Self { options: options(&texts, &command), version })
+        Some(Self::new(&texts, &command, version))
+    }
+
+    /// Takes texts with `NAME=VALUE`, and the command line, whose flags take precedence.
+    fn new(environments: &[String], command: &str, version: Option<Version>) -> Self {
+        let words: Vec<_> = command.split_whitespace().map(str::to_owned).collect();
+        let flags = flags::occurrences(&words)
+            .into_iter()
+            .map(|flag| (flag.name.to_owned(), flag.value.trim_matches(['"', '\'']).to_owned()));
+        Self {
+            options: variables(environments, "ETCD_").chain(flags).collect(),
+            client_options: variables(environments, "ETCDCTL_").collect(),
+            version,
+        }
+    }
+
+    fn option(&self, name: &str) -> Option<&str> {
+        self.options.get(name).map(String::as_str)
+    }
+
+    fn client_urls(&self) -> impl Iterator<Item = &str> {
+        let urls = self.option("advertise-client-urls").into_iter();
+        urls.flat_map(|urls| urls.split(',')).map(|url| url.trim_end_matches('/'))
+    }
+
+    /// Returns the files for etcdctl, or else the member's own. A peer certificate is always valid for a client, but may be from
+    /// another CA.
+    fn credentials(&self) -> Option<Credentials> {
+        let read = |options: &BTreeMap<String, String>, names: [&str; 3]| {
+            let [ca, certificate, key] = names.map(|name| options.get(name).map(PathBuf::from));
+            Some(Credentials { ca: ca?, certificate: certificate?, key: key? })
+        };
+        let own = &self.options;
+        let has_one_ca = self.option("trusted-ca-file") == self.option("peer-trusted-ca-file");
+
+        read(&self.client_options, ["cacert", "cert", "key"])
+            .or_else(|| {
+                read(own, ["trusted-ca-file", "peer-cert-file", "peer-key-file"])
+                    .filter(|_| has_one_ca)
+            })
+            .or_else(|| read(own, ["trusted-ca-file", "cert-file", "key-file"]))
     }
 
     /// Returns the member, if it belongs to the cluster with these endpoints.
     fn member(&self, endpoints: &[String]) -> Option<LocalMember> {
-        let option = |name: &str| self.options.get(name).cloned();
-        let urls = option("advertise-client-urls")?;
-        let mut urls = urls.split(',').map(|url| url.trim_end_matches('/'));
+        let option = |name: &str| self.option(name).map(str::to_owned);
         let is_used =
             |url: &&str| endpoints.iter().any(|other| other.trim_end_matches('/') == *url);
-        let endpoint = urls.find(is_used)?.to_owned();
+        let endpoint = self.client_urls().find(is_used)?.to_owned();
         let peers = option("initial-advertise-peer-urls").unwrap_or_default();
         let version = self.version.map_or_else(String::new, |version| format!("etcd:{version}"));
         Some(LocalMember {
@@ -115,24 +158,19 @@ impl Service {
             wal_dir: option("wal-dir").filter(|dir| !dir.is_empty()).map(PathBuf::from),
             image: version,
             quota: option("quota-backend-bytes").and_then(|bytes| bytes.parse().ok()),
-            service: Some(SERVICE.to_owned()),
+            service: Some(ETCD.to_owned()),
             ..LocalMember::default()
         })
     }
 }
 
-/// Returns the options that texts with `ETCD_NAME=VALUE` and the command line set; the latter take precedence.
-fn options(environments: &[String], command: &str) -> BTreeMap<String, String> {
-    let variables = environments.iter().flat_map(|text| text.lines()).filter_map(|line| {
-        let (name, value) = line.trim().strip_prefix("ETCD_")?.split_once('=')?;
+/// Returns the options that the variables with a prefix set, such as `data-dir` for `ETCD_DATA_DIR`.
+fn variables(environments: &[String], prefix: &str) -> impl Iterator<Item = (String, String)> {
+    environments.iter().flat_map(|text| text.lines()).filter_map(move |line| {
+        let (name, value) = line.trim().strip_prefix(prefix)?.split_once('=')?;
         let name = name.trim().to_ascii_lowercase().replace('_', "-");
         Some((name, value.trim().trim_matches(['"', '\'']).to_owned()))
-    });
-    let words: Vec<_> = command.split_whitespace().map(str::to_owned).collect();
-    let flags = flags::occurrences(&words)
-        .into_iter()
-        .map(|flag| (flag.name.to_owned(), flag.value.trim_matches(['"', '\'']).to_owned()));
-    variables.chain(flags).collect()
+    })
 }
 
 #[cfg(test)]
@@ -167,16 +205,30 @@ mod tests {
     }
 
     #[test]
+    fn standalone_member_prefers_the_certificate_for_etcdctl() {
+        let own = "ETCD_TRUSTED_CA_FILE=ca\nETCD_CERT_FILE=server\nETCD_KEY_FILE=key\n\
+                   ETCD_PEER_TRUSTED_CA_FILE=ca\nETCD_PEER_CERT_FILE=peer\nETCD_PEER_KEY_FILE=key";
+        for (more, certificate) in [
+            ("ETCDCTL_CACERT=ca\nETCDCTL_CERT=admin\nETCDCTL_KEY=key", "admin"),
+            ("", "peer"),
+            ("ETCD_PEER_TRUSTED_CA_FILE=other", "server"),
+        ] {
+            let settings = Settings::new(&[own.to_owned(), more.to_owned()], "", None);
+            assert_eq!(
+                settings.credentials().expect("files").certificate,
+                PathBuf::from(certificate)
+            );
+        }
+    }
+
+    #[test]
     fn member_of_a_service_is_read_from_its_settings() {
         let file = "# Kubespray\nETCD_DATA_DIR=/var/lib/etcd\nETCD_NAME=\"etcd2\"\n\
                     ETCD_ADVERTISE_CLIENT_URLS=https://10.0.0.2:2379\n\
                     ETCD_INITIAL_ADVERTISE_PEER_URLS=https://10.0.0.2:2380\n";
         let command =
             "{ path=/usr/local/bin/etcd ; argv[]=/usr/local/bin/etcd --data-dir /data ; }";
-        let service = Service {
-            options: options(&[file.to_owned()], command),
-            version: Version::parse("3.5.16"),
-        };
+        let service = Settings::new(&[file.to_owned()], command, Version::parse("3.5.16"));
         let (endpoints, _) =
             used_by_apiserver(&Manifest::parse(API_SERVER, APISERVER)).expect("an external etcd");
         let member = service.member(&endpoints).expect("a member");

@@ -162,14 +162,15 @@ struct OwnMember<'a>(&'a Context);
 
 impl OwnMember<'_> {
     fn settings(&self) -> Result<LocalMember, Failure> {
-        let member = LocalMember::external(self.0, Root::HOST);
+        let member = LocalMember::external(self.0, Root::HOST)
+            .or_else(|| LocalMember::standalone(self.0, Root::HOST));
         member.filter(|member| member.service.is_some()).ok_or_else(|| {
             Failure::new("etcd.service is not a member that this host's API server uses")
         })
     }
 
     fn cluster(&self) -> Result<Etcd, Failure> {
-        match etcd::status(self.0, Root::HOST) {
+        match etcd::external_status(self.0, &self.settings()?) {
             Some(Etcd { error: Some(reason), .. }) => Err(Failure::new(reason)),
             Some(etcd) => Ok(etcd),
             None => Err(Failure::new("the host has no etcdctl that works")),

@@ -185,7 +185,9 @@ impl EtcdSnapshot {
     }
 
     fn save(&self, context: &Context) -> Result<Outcome, Failure> {
-        let client = Client::find(context, &self.member(context))?;
+        let is_named = self.endpoint.is_some() || self.pki.is_some();
+        let standalone = LocalMember::standalone(context, Root::HOST).filter(|_| !is_named);
+        let client = Client::find(context, &standalone.unwrap_or_else(|| self.member(context)))?;
         let database = client.database_size(context)?;
         require_space(&self.folder, database, reserved(context, &self.folder))?;
         if let Some(shared) = client.shared_dir() {

@@ -21,7 +21,7 @@ pub(super) struct Hosts {
 }
 
 /// Returns the view of a host whose member answers.
-fn view(answer: &Answer) -> Option<&Etcd> {
+pub(super) fn view(answer: &Answer) -> Option<&Etcd> {
     answer.etcd.as_ref().filter(|etcd| etcd.error.is_none())
 }
 

@@ -4,6 +4,7 @@ mod defragmentation;
 mod hosts;
 mod removal;
 mod replacement;
+mod standalone;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -59,8 +60,15 @@ enum Purpose {
     Replace,
     /// Returns the member that is `removed`, and its `name`.
     Remove,
-    /// Returns the hosts whose service runs an earlier version, as `order`.
+    /// Returns the hosts whose service runs an earlier version, as `order`. Also asks those of the group `etcd`.
     Upgrade,
+}
+
+impl Purpose {
+    async fn ask(self, context: &Context) -> Hosts {
+        let planes = Hosts::ask(context).await;
+        if self == Self::Upgrade { planes.ask_standalone(context).await } else { planes }
+    }
 }
 
 /// The state of etcd, and the plan.
@@ -103,7 +111,7 @@ impl Action for EtcdCluster {
     const ONCE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let (hosts, host) = (Hosts::ask(context).await, &self.host.0);
+        let (hosts, host) = (self.purpose.ask(context).await, &self.host.0);
         let (work, status) = match self.purpose {
             Purpose::Status => return proving(hosts.status(None)),
             Purpose::Backup => {
@@ -113,13 +121,17 @@ impl Action for EtcdCluster {
             Purpose::Verify => {
                 let selected = cluster::control_plane_names(context);
                 let selected = context.session.hosts.within_limit(selected);
-                let verified = settle(context, hosts, |hosts| hosts.verify(&selected)).await;
+                let verified =
+                    settle(context, self.purpose, hosts, |hosts| hosts.verify(&selected)).await;
                 ("verify etcd".to_owned(), verified)
             }
             Purpose::Upgrade => {
                 let version = &self.version.0;
-                let plan = settle(context, hosts, |hosts| hosts.upgrade(version)).await;
-                (format!("upgrade etcd to {version}"), plan)
+                let working = cluster::hosts_in(context, "ansible_play_hosts");
+                let plan =
+                    settle(context, self.purpose, hosts, |hosts| hosts.upgrade(version, &working))
+                        .await;
+                (format!("upgrade etcd to {version}"), plan.map_err(|refusal| refusal.to_string()))
             }
             Purpose::Defragment => ("defragment etcd".to_owned(), hosts.defragment()),
             Purpose::Replace => (format!("replace the member of {host}"), hosts.replace(host)),
@@ -130,11 +142,12 @@ impl Action for EtcdCluster {
 }
 
 /// Gives members without a known fault a moment: a busy one can miss a check of its health.
-async fn settle(
+async fn settle<E>(
     context: &Context,
+    purpose: Purpose,
     mut hosts: Hosts,
-    judge: impl Fn(&Hosts) -> Result<Status, String>,
-) -> Result<Status, String> {
+    judge: impl Fn(&Hosts) -> Result<Status, E>,
+) -> Result<Status, E> {
     let poll = Poll::new(SETTLING, PAUSE);
     loop {
         let judged = judge(&hosts);
@@ -143,6 +156,6 @@ async fn settle(
             return judged;
         }
         poll.pause().await;
-        hosts = Hosts::ask(context).await;
+        hosts = purpose.ask(context).await;
     }
 }

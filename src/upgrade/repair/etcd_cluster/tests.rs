@@ -209,9 +209,9 @@ fn services_are_upgraded_by_one_minor_version_at_most() {
         (["3.5.26", "", "3.5.26"], None, "3.5.27", Err("does not report its version")),
         (["3.5.26"; 3], None, "3.6", Err("expected a version")),
     ] {
-        match (services(versions, lists).upgrade(target), expected) {
+        match (services(versions, lists).upgrade(target, &[]), expected) {
             (Ok(plan), Ok(order)) => assert_eq!(plan.order.join(" "), order),
-            (Err(reason), Err(part)) => assert!(reason.contains(part), "{reason}"),
+            (Err(reason), Err(part)) => assert!(reason.to_string().contains(part), "{reason}"),
             (result, _) => panic!("{versions:?} to {target}: {result:?}"),
         }
     }
@@ -219,7 +219,7 @@ fn services_are_upgraded_by_one_minor_version_at_most() {
 
 #[test]
 fn upgrade_needs_every_member_as_a_service_that_answers() {
-    let refusal = |hosts: &Hosts| hosts.upgrade("3.5.26").expect_err("a refusal");
+    let refusal = |hosts: &Hosts| hosts.upgrade("3.5.26", &[]).expect_err("a refusal").to_string();
     assert!(refusal(&hosts(&["cp1 *cp2 cp3"; 3])).contains("set etcd_image instead"));
 
     let mut hosts = services(["3.5.16"; 3], None);
@@ -227,5 +227,28 @@ fn upgrade_needs_every_member_as_a_service_that_answers() {
     assert!(refusal(&hosts).contains("cp1 cannot be asked"));
 
     hosts.all.retain(|(host, _)| host != "cp1");
-    assert!(refusal(&hosts).contains("member cp1 is not etcd.service of a control plane node"));
+    assert!(refusal(&hosts).contains("no host of the inventory runs member cp1"));
+}
+
+#[test]
+fn standalone_services_count_only_if_the_api_servers_use_them() {
+    let plan = |used: &str| {
+        let mut others = services(["3.5.16"; 3], None).all;
+        for (host, answer) in &mut others {
+            let answer = answer.as_mut().expect("an answer");
+            answer.service.as_mut().expect("a service").endpoint = format!("https://{host}");
+            for member in &mut answer.etcd.as_mut().expect("a view").members {
+                member.endpoint = format!("https://{}", member.name);
+            }
+        }
+        let plane = Answer { endpoints: vec![used.to_owned()], ..Answer::default() };
+        let planes = Hosts { all: vec![("plane".to_owned(), Ok(plane))], ..Hosts::default() };
+        planes
+            .with_standalone(&[], others)
+            .upgrade("3.5.26", &["plane".to_owned(), "cp3".to_owned()])
+    };
+
+    let own = plan("https://cp2/").expect("a plan");
+    assert_eq!((own.order.join(" "), own.source.as_str()), ("cp1 cp2 cp3".to_owned(), "cp3"));
+    assert!(matches!(plan("https://other"), Err(upgrade::Refusal::NoMembers)));
 }

@@ -6,22 +6,58 @@ use kup_host::version::Version;
 use kup_node::etcd_status::Member;
 use kup_node::releases::etcd::{RELEASES, V3_6};
 
+/// A reason why the members cannot get a version.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Refusal {
+    #[error("expected a version such as 3.5.26")]
+    InvalidVersion,
+    #[error("its members are static pods\nhint: set etcd_image instead")]
+    StaticPods,
+    /// The description of the cluster's state, with its hints.
+    #[error("{0}")]
+    Unhealthy(String),
+    #[error(
+        "no host can list its members\nhint: put their hosts into the inventory's group etcd, and install etcdctl there"
+    )]
+    NoMembers,
+    #[error(
+        "no host of the inventory runs member {name} ({endpoint}) as etcd.service\n\
+         hint: put its host into the group etcd; to leave that host out, use --limit"
+    )]
+    NoHost { name: String, endpoint: String },
+    #[error("member {0} does not report its version")]
+    UnknownVersion(String),
+    #[error("member {name} already runs {version}")]
+    LaterVersion { name: String, version: Version },
+    #[error(
+        "a member runs {oldest}, and etcd cannot skip a minor version\nhint: upgrade to {}.{} first", .oldest.major, .oldest.minor + 1
+    )]
+    SkippedMinor { oldest: Version },
+    #[error(
+        "a member runs {oldest}, from which the step to {}.{} is not safe\n\
+         hint: upgrade to {safe_from} or a later patch version first", .oldest.major, .oldest.minor + 1
+    )]
+    UnsafeStep { oldest: Version, safe_from: Version },
+}
+
 impl Hosts {
-    pub(super) fn upgrade(&self, version: &str) -> Result<Status, String> {
-        let target = Version::parse(version).ok_or("expected a version such as 3.5.26")?;
+    /// Returns the outdated hosts, and the source of the snapshot, which is preferably one of the working hosts.
+    pub(super) fn upgrade(&self, version: &str, working: &[String]) -> Result<Status, Refusal> {
+        let target = Version::parse(version).ok_or(Refusal::InvalidVersion)?;
         if self.answers().any(|(_, answer)| answer.member.is_some()) {
-            return Err("its members are static pods\nhint: set etcd_image instead".to_owned());
+            return Err(Refusal::StaticPods);
         }
         let all: Vec<_> = self.all.iter().map(|(host, _)| host.clone()).collect();
-        let mut status = self.verify(&all)?;
+        let mut status = self.verify(&all).map_err(Refusal::Unhealthy)?;
         if status.members.is_empty() {
-            return Err("no control plane node has an etcdctl that can list the members".to_owned());
+            return Err(Refusal::NoMembers);
         }
 
         let mut versions = Vec::new();
         for member in &status.members {
-            let host = self.host_of(member).ok_or_else(|| {
-                format!("member {} is not etcd.service of a control plane node", member.name)
+            let host = self.host_of(member).ok_or_else(|| Refusal::NoHost {
+                name: member.name.clone(),
+                endpoint: member.endpoint.clone(),
             })?;
             versions.push((host, running_version(member, target)?));
         }
@@ -32,16 +68,15 @@ impl Hosts {
         let is_outdated =
             |host: &String| versions.iter().any(|own| own.0 == host && own.1 < target);
         status.order = all.into_iter().filter(is_outdated).collect();
+        status.source = self.back_up(working).map_err(Refusal::Unhealthy)?.source;
         Ok(status)
     }
 
     /// Fails unless etcd supports a rolling upgrade between two versions.
-    fn check_step(&self, oldest: Version, target: Version) -> Result<(), String> {
+    fn check_step(&self, oldest: Version, target: Version) -> Result<(), Refusal> {
         let (major, next) = (oldest.major, oldest.minor + 1);
         if target.major != major || target.minor > next {
-            return Err(format!(
-                "a member runs {oldest}, and etcd cannot skip a minor version\nhint: upgrade to {major}.{next} first"
-            ));
+            return Err(Refusal::SkippedMinor { oldest });
         }
 
         let release = RELEASES.into_iter().find(|own| own.minor == next && next == target.minor);
@@ -56,18 +91,15 @@ impl Hosts {
         if release.minor == V3_6.minor && has_right_lists {
             return Ok(());
         }
-        Err(format!(
-            "a member runs {oldest}, from which the step to {major}.{next} is not safe\nhint: upgrade to {} or a later patch version first",
-            release.safe_from
-        ))
+        Err(Refusal::UnsafeStep { oldest, safe_from: release.safe_from })
     }
 }
 
 /// Returns the version of a member, unless it is later than the target.
-fn running_version(member: &Member, target: Version) -> Result<Version, String> {
+fn running_version(member: &Member, target: Version) -> Result<Version, Refusal> {
     match Version::parse(&member.version) {
         Some(version) if version <= target => Ok(version),
-        Some(version) => Err(format!("member {} already runs {version}", member.name)),
-        None => Err(format!("member {} does not report its version", member.name)),
+        Some(version) => Err(Refusal::LaterVersion { name: member.name.clone(), version }),
+        None => Err(Refusal::UnknownVersion(member.name.clone())),
     }
 }
