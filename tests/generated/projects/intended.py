@@ -25,6 +25,11 @@ def reason(project: Project, ansible: Transcript, kup_play: Transcript) -> str:
     failed_handler = re.compile(rf"{ours.partition(' ')[0]} .*\[handler .*\] (fatal|failed)")
     if "[handler " in ours and '"rescue"' in text and any(map(failed_handler.match, ansible.lines[:index])):
         return "the flush after a rescued handler begins with the first handler"
+    has_failure = any(re.search("failed=[1-9]", line) for line in ansible.lines)
+    if (theirs, ours) == ("exit: 2", "exit: 0") and not has_failure and '"rescue"' in text and '"meta": "end_' in text:
+        return "ending a host anywhere in a rescue section rescues it"
+    if (theirs, ours) == ("exit: 0", "exit: 2") and has_failure and '"meta": "end_play"' in text:
+        return "end_play keeps earlier failures"
     if "decoy" in theirs and "parts/" in text:
         return "a file next to the including file comes first"
     has_stopped = re.search(r"\] (fatal|failed)", recent) and RECAP.match(ours)
