@@ -2,6 +2,7 @@
 //!
 //! No test depends on the speed of the machine. It holds a state, waits until kup-play has reacted, and releases it.
 
+mod alertmanager;
 mod applications;
 mod automatic_rollback;
 mod backups;
