@@ -3,7 +3,8 @@
 use crate::harness::losses::lose_and_recover;
 use crate::harness::{Lab, SERVE, assert_has, deployment, furniture};
 use crate::support::released::{
-    self, WITH_RUN_STATE, WITH_SHARED_VARIABLES, WITHOUT_BASELINE, WITHOUT_MARKS,
+    self, WITH_INLINE_ROLLBACK, WITH_RUN_STATE, WITH_SHARED_VARIABLES, WITHOUT_BASELINE,
+    WITHOUT_MARKS,
 };
 use crate::support::test::Test;
 use crate::support::versions::{new, old};
@@ -22,7 +23,7 @@ fn its_run_is_resumed_and_its_playbooks_work() {
 
 #[test]
 fn last_release_is_recovered_resumed_and_its_playbooks_work() {
-    let program = released::program(WITHOUT_BASELINE);
+    let program = released::program(WITH_INLINE_ROLLBACK);
     let lab = back_up_furnished(&program);
 
     lose_and_recover(&lab);
