@@ -18,13 +18,18 @@ fn commands_without_inventory_name_the_ways_to_one() {
     let test = Test::new().file("inventory.yml", "");
     for command in ["upgrade --to 1.36", "upgrade.yml", "precheck --to 1.36", "plan --to 1.36"] {
         let output = test.args(command).code(1).run();
-        let error = output.stderr.lines().last().expect("an error");
-        assert!(error.starts_with("ERROR! no inventory: name one with -i"), "{output}");
-        assert!(error.contains("kup-play init --from cluster:"), "{output}");
+        let expected = match command.starts_with("upgrade") {
+            true => ["ERROR! no inventory: name one with -i", "kup-play init --from cluster:"],
+            false => ["ERROR! no kubeconfig and no inventory", "with --kubeconfig"],
+        };
+        assert!(expected.iter().all(|text| output.stderr.contains(text)), "{output}");
         assert!(output.stdout.is_empty(), "{output}");
         let misspelt = test.args(command).args("-i inventroy.yml").code(1);
         misspelt.stderr_contains("does not exist: did you mean 'inventory.yml'?").run();
     }
+    test.arg("status").code(1).stderr_contains("no kubeconfig").run();
+    let directory = test.file("prod/hosts.ini", "cp1").args("precheck -i prod").code(1);
+    directory.stderr_contains("are skipped\nhint: name the file itself: -i prod/hosts.ini").run();
     assert_eq!(test.arg("runs").run().stdout, "");
 }
 

@@ -11,6 +11,7 @@ fn help_option_and_missing_arguments_show_the_overview() {
     Test::new().arg("-h").stdout(&overview).run();
     Test::new().code(2).stdout("").stderr(&overview).run();
     Test::new().args("upgrade --to minor -h").stdout_contains("'kup-play help upgrade'").run();
+    Test::new().args("etcd restore --help").stdout_contains("'kup-play help etcd restore'").run();
 }
 
 #[test]
@@ -55,12 +56,17 @@ fn doc_explains_settings_findings_and_configuration() {
 fn mistyped_command_or_playbook_gets_a_suggestion() {
     for (typed, meant) in [
         ("prechek", "precheck"),
+        ("check", "precheck"),
         ("upgarde.yml", "upgrade.yml"),
         ("playbooks/verify.yml", "verify.yml"),
     ] {
         let test = Test::new().arg(typed).args("-i a,").code(1);
         test.stderr_contains(&format!("did you mean '{meant}'?")).run();
     }
+    Test::new().arg("xyz").code(1).stderr_contains("no command or playbook 'xyz'").run();
+
+    let error = Test::new().args("precheck --ignore bare-pods").code(2).run().stderr;
+    assert!(error.contains("'bare-pod'") && !error.contains("disk-space"), "{error}");
 }
 
 #[test]
@@ -85,7 +91,8 @@ fn inventory_overrides_variables_of_built_in_playbooks_and_copies() {
 #[test]
 fn init_writes_playbooks_and_keeps_edited_ones() {
     let test = Test::new();
-    let first = test.args("init mine").run().stdout;
+    let next = "mine/inventory.yml, then run in that directory: kup-play precheck";
+    let first = test.args("init mine").stderr_contains(next).run().stdout;
     assert!(
         first.contains("mine/upgrade.yml\n") && first.contains("mine/inventory.yml\n"),
         "{first}"

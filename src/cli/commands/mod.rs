@@ -46,7 +46,6 @@ use super::options::{asks_for_json, common, is_ansible};
 use super::runner::playbook;
 use crate::cli::error::{CommandError, CommandResult, Reason};
 use crate::exit_code;
-use crate::source::suggest;
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::procedures::{PROCEDURES, Procedure, Section};
 use kup_host::hinted;
@@ -86,10 +85,8 @@ impl Command {
         let definition = self.definition();
         // The help names the program as the user calls it.
         arguments.splice(..2, [definition.get_name().into()]);
-        if asks_for_help(&definition, &arguments)
-            && let Some(help) = short_help::command(&definition)
-        {
-            print!("{help}");
+        if !is_ansible() && asks_for_help(&definition, &arguments) {
+            print!("{}", short_help::command(&definition, &arguments));
             return ExitCode::SUCCESS;
         }
 
@@ -311,7 +308,11 @@ fn is_version_mistaken(arguments: &[OsString]) -> bool {
 /// Returns the command that the user may have meant with the first word, whose options are unknown then.
 fn misspelt_command(word: &str) -> Option<&'static str> {
     let is_other = word.starts_with('-') || std::path::Path::new(word).exists();
-    if is_other || names().any(|name| name == word) { None } else { suggest(word, names()) }
+    if is_other || names().any(|name| name == word) {
+        None
+    } else {
+        playbook::similar_command(word, names())
+    }
 }
 
 /// Returns the options for running playbooks, with a help that lists the commands.

@@ -32,7 +32,8 @@ impl ClusterOptions {
             None => kup_host::paths::expand_home("~/.kube/config").exists(),
         };
 
-        let mut common = Common { is_api_only: self.no_hosts, ..common.clone() };
+        let mut common =
+            Common { is_api_only: self.no_hosts, accepts_kubeconfig: true, ..common.clone() };
         if self.kubeconfig.is_some()
             || self.context.is_some()
             || !has_inventory && (is_available || self.no_hosts)

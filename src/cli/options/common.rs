@@ -133,6 +133,11 @@ pub(crate) struct Common {
     #[arg(skip)]
     #[serde(skip)]
     pub is_api_only: bool,
+
+    /// The command would use a kubeconfig instead of an inventory.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub accepts_kubeconfig: bool,
 }
 
 /// Use of Python for plugins that are not built in.

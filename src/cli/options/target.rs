@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 
 use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
+use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, Args, Command, ValueEnum};
 use serde_json::{Value as Json, json};
 
@@ -109,9 +110,10 @@ impl TypedValueParser for IgnoreParser {
     ) -> Result<Ignore, clap::Error> {
         match value.to_str().and_then(Ignore::from_name) {
             Some(ignore) => Ok(ignore),
-            None => {
-                EnumValueParser::<Id>::new().parse_ref(command, argument, value).map(Ignore::from)
-            }
+            None => EnumValueParser::<Id>::new()
+                .parse_ref(command, argument, value)
+                .map(Ignore::from)
+                .map_err(without_ids),
         }
     }
 
@@ -120,6 +122,14 @@ impl TypedValueParser for IgnoreParser {
         let ids = Id::value_variants().iter().filter_map(ValueEnum::to_possible_value);
         Some(Box::new(ids.map(|id| id.help(None::<&str>))))
     }
+}
+
+/// Replaces the list of all ids in an error with the command that prints them.
+fn without_ids(mut error: clap::Error) -> clap::Error {
+    let tip = "'kup-play doc --list --type finding' lists the ids";
+    error.insert(ContextKind::ValidValue, ContextValue::Strings(Vec::new()));
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    error
 }
 
 fn version(text: &str) -> Result<String, String> {

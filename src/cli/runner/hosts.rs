@@ -1,6 +1,6 @@
 //! The inventory of commands that work on a cluster: where it comes from, and the error if there is none.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::{self, Common};
@@ -9,6 +9,7 @@ use crate::exit_code;
 use crate::report;
 use crate::settings::Config;
 use crate::source::suggest;
+use crate::upgrade::options::quoted;
 
 /// Variable with the kubeconfigs that kubectl uses.
 const KUBECONFIG: &str = "KUBECONFIG";
@@ -30,7 +31,7 @@ pub(crate) fn use_kubeconfig(common: &mut Common) {
 }
 
 /// Checks that the playbook has hosts, if it needs some.
-pub(crate) fn check(prepared: &Prepared, columns: usize) -> CommandResult {
+pub(crate) fn check(prepared: &Prepared, common: &Common) -> CommandResult {
     let Err(error) = check_hosts(prepared) else { return Ok(()) };
     let sources = &prepared.settings.inventory;
     let is_missing = |source: &&String| !source.contains([',', ':']) && !Path::new(source).exists();
@@ -42,16 +43,37 @@ pub(crate) fn check(prepared: &Prepared, columns: usize) -> CommandResult {
         let hint = similar_file(Path::new(path)).map(|name| format!("did you mean '{name}'?"));
         let hint = hint.unwrap_or_else(|| WAYS.to_owned());
         (format!("cannot read the inventory {path}: it does not exist"), hint)
+    } else if let Some(file) = skipped_ini_file(prepared) {
+        let cause =
+            "cannot read the inventory: as in Ansible, .ini files in a directory are skipped";
+        let hint = format!("name the file itself: -i {}", quoted(&file.display().to_string()));
+        return Err(CommandError::new(cause).with_hint(hint));
+    } else if sources.is_empty() && common.accepts_kubeconfig {
+        let cause = "no kubeconfig and no inventory: $KUBECONFIG is not set, and ~/.kube/config does not exist";
+        let hint = "name a kubeconfig with --kubeconfig, or an inventory with -i";
+        return Err(CommandError::new(cause).with_hint(hint));
     } else if sources.is_empty() {
         ("no inventory".to_owned(), WAYS.to_owned())
     } else {
         // They say why the sources have no hosts.
         for text in &prepared.warnings {
-            eprintln!("{}", report::warning(text, columns));
+            eprintln!("{}", report::warning(text, common.columns()));
         }
         return Err(LoadError::from(error).with_code(exit_code::ERROR).into());
     };
     Err(CommandError::new(format!("{cause}: {hint}")).with_reason(cause, Some(hint)))
+}
+
+/// Returns a file in a directory of the inventory that was not read because its name ends with `.ini`.
+fn skipped_ini_file(prepared: &Prepared) -> Option<PathBuf> {
+    let settings = &prepared.settings;
+    if !settings.config.list("INVENTORY_IGNORE_EXTS").iter().any(|end| end == ".ini") {
+        return None;
+    }
+
+    let directories = settings.inventory.iter().filter_map(|path| std::fs::read_dir(path).ok());
+    let files = directories.flatten().flatten().map(|entry| entry.path());
+    files.filter(|file| file.extension().is_some_and(|extension| extension == "ini")).min()
 }
 
 /// Returns the file that the user may have meant with another name.

@@ -152,6 +152,9 @@ pub(super) fn execute(
     let (config, mut prepared, supervisor, is_rehearsal) = match loaded {
         Ok(loaded) => loaded,
         Err(error) => {
+            if let Some(unknown) = unknown_command(options) {
+                return Err(unknown);
+            }
             let error = match suggestion(options).filter(|_| !is_ansible()) {
                 Some(name) => error.with_help(format!("did you mean '{name}'?")),
                 None => error,
@@ -168,7 +171,7 @@ pub(super) fn execute(
     if options.is_listing() {
         return list::print(&mut prepared, options).map(|()| Ended::default());
     }
-    hosts::check(&prepared, common.columns())?;
+    hosts::check(&prepared, common)?;
     prepared.warnings.extend(upgrade::settings::backup_warning(&prepared));
 
     if options.of_command {
@@ -210,6 +213,35 @@ fn output_options(options: &Options, config: &Config) -> Result<OutputOptions, S
         output.use_own_reporter();
     }
     Ok(output)
+}
+
+/// Returns the command whose name is spelt like this word, or that other tools call so.
+pub(crate) fn similar_command<'a>(
+    word: &str,
+    commands: impl IntoIterator<Item = &'a str>,
+) -> Option<&'a str> {
+    match word {
+        "check" | "preflight" => Some("precheck"),
+        "apply" | "update" => Some("upgrade"),
+        "continue" => Some("resume"),
+        "downgrade" | "undo" => Some("rollback"),
+        _ => suggest(word, commands),
+    }
+}
+
+/// Returns the error for a first word that is not a file, and does not look like the name of one.
+fn unknown_command(options: &Options) -> Option<CommandError> {
+    let path = options.playbooks.first().filter(|path| !is_ansible() && !path.exists())?;
+    let word = path.to_str().filter(|word| !word.contains(['.', '/']))?;
+
+    let mut files = ["yml", "yaml"].into_iter().map(|extension| path.with_extension(extension));
+    let file = files.find(|file| file.exists()).map(|file| file.display().to_string());
+    let command = || similar_command(word, options.commands.iter().copied()).map(str::to_owned);
+    let hint = match file.or_else(command).or_else(|| suggestion(options)) {
+        Some(name) => format!("did you mean '{name}'?"),
+        None => "'kup-play --help' lists the commands".to_owned(),
+    };
+    Some(CommandError::new(format!("there is no command or playbook '{word}'")).with_hint(hint))
 }
 
 /// Returns the command or built-in playbook that the user may have meant with a file that does not

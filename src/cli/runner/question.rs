@@ -115,7 +115,7 @@ pub(crate) fn watch(
     own.notices().iter().for_each(|text| eprintln!("{text}"));
     let prepared = prepare(question, common, variables, &config, &own)?;
     if !common.syntax_check {
-        super::hosts::check(&prepared, common.columns())?;
+        super::hosts::check(&prepared, common)?;
     }
     super::list::print_hosts(&prepared, common)?;
     if question.next.is_some() {

@@ -60,7 +60,7 @@ pub(super) fn run(options: Options) -> CommandResult {
         (None, false) if !options.only.is_empty() => {
             replacements::write(&options.directory, &options.only)
         }
-        (None, false) => write(&options.directory),
+        (None, false) => return Ok(write_copy(&options.directory)?),
     };
     print!("{}", done?);
     Ok(())
@@ -82,6 +82,21 @@ fn write_inventory(directory: &Path, source: &str) -> Result<String> {
         "hint: set the ssh user in this file if necessary, then run: kup-play precheck --to minor -i {name}"
     );
     Ok(format!("{}\n", path.display()))
+}
+
+/// Writes all playbooks, and prints their paths and the next step.
+fn write_copy(directory: &Path) -> Result<()> {
+    let inventory = directory.join(INVENTORY);
+    let had_inventory = inventory.exists();
+    print!("{}", write(directory)?);
+
+    let place = if directory == Path::new(".") { "" } else { " in that directory" };
+    let first = if had_inventory { "check the hosts in" } else { "replace the example hosts in" };
+    eprintln!(
+        "hint: {first} {}, then run{place}: kup-play precheck --to minor -i {INVENTORY}",
+        inventory.display()
+    );
+    Ok(())
 }
 
 /// Writes the files that do not exist. Changes nothing if one of them exists with other contents.
