@@ -63,6 +63,8 @@ pub(crate) struct Clusters {
     pub silent_hosts: SilentHosts,
     /// Whether the user knows that the API is down, or expects it.
     pub is_outage_reported: Arc<AtomicBool>,
+    /// Hosts whose slow disk the precheck has reported.
+    pub slow_disks: Mutex<Vec<String>>,
     pub proxies: Proxies,
     /// Coordination of concurrent drains.
     pub turns: Arc<Turns>,

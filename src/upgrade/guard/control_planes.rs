@@ -156,7 +156,7 @@ mod tests {
         let etcd = Etcd { disk_latencies: Some((0.03, 0.02)), ..Etcd::default() };
         let warning = slow_etcd("cp2", &etcd).expect("a warning");
         assert!(
-            warning.contains("of cp2") && warning.contains("log 30 ms (limit 10)"),
+            warning.contains("of cp2") && warning.contains("30 ms to write its log (limit 10)"),
             "{warning}"
         );
         assert_eq!(slow_etcd("cp2", &Etcd::default()), None);

@@ -49,7 +49,7 @@ const PAUSE: Duration = Duration::from_secs(3);
 /// ready, each checked at its own address. Workers can go down as long as no more than
 /// `max_unavailable` are unavailable. No node goes down while a new kubelet may restart a control plane. A
 /// kubelet is never upgraded to a version newer than an API server. If the disk of a control plane node's
-/// etcd is too slow, the result has a warning.
+/// etcd is too slow, the result has a warning, unless the precheck has reported that.
 ///
 /// Before a drain, the controller manager and the scheduler also have to hold their Leases, CoreDNS and kube-proxy have to be
 /// rolled out, objects that were healthy have to be so, and databases and storage have to have all their copies. After an outage of
@@ -417,7 +417,8 @@ impl Gate<'_> {
                     reasons.extend(etcd_problems(&etcd));
                     // kubeadm waits for etcd, but not when only the kubelet is upgraded, or in other procedures.
                     let is_for_kubeadm = kubelet.is_none() && settings.conditions.is_none();
-                    slow = slow_etcd(plane, &etcd).filter(|_| is_for_kubeadm);
+                    let is_known = context.clusters().slow_disks.lock().await.contains(plane);
+                    slow = slow_etcd(plane, &etcd).filter(|_| is_for_kubeadm && !is_known);
                 }
                 // etcd is external; the readiness of the API servers covers it.
                 Ok(None) => {}

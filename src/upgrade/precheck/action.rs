@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use super::arguments::{Order, Precheck};
 use super::drains::{batches, pools};
 use super::output::{Output, outcome};
-use super::{Finding, Ignore, Plan, Report, World, collect, hosts};
+use super::{Finding, Id, Ignore, Plan, Report, World, collect, hosts};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
@@ -48,6 +48,11 @@ impl Action for Precheck {
             has_pulled = hosts::pull(context, &mut world, &report).await;
             report = review.report(context, &world);
         }
+
+        let slow = report.findings.iter().filter(|finding| finding.id == Id::EtcdDiskSlow);
+        let slow: Vec<_> =
+            slow.map(|finding| world.plan.names.host(&finding.object).to_owned()).collect();
+        *context.clusters().slow_disks.lock().await = slow;
 
         let output = Output::new(&world, &report);
         // The data of a large cluster take more memory than all else.

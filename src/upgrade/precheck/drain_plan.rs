@@ -11,6 +11,7 @@ use super::arguments::{Order, PlanningArguments};
 use super::drains::evicted::drained_pods;
 use super::drains::settings::DrainSettings;
 use super::drains::{self, batches, pools, stateful};
+use super::finding::merge;
 use super::finding::{Id, Severity};
 use super::{FINDINGS_WIDTH, Finding, Ignore, Plan, Report, World, collect, host_work};
 use crate::actions::{
@@ -88,14 +89,15 @@ impl Action for DrainPlan {
                 report.stopping(FINDINGS_WIDTH)
             )));
         }
-        let line = |finding: &Finding| {
+        let line = |group: Vec<&Finding>| {
+            let finding = group[0];
+            let object = super::few(group.iter().map(|finding| &finding.object));
             // Only a repair gets here with errors, and they do not stop it.
-            let line =
-                Finding { severity: finding.severity.max(Severity::Warning), ..finding.clone() }
-                    .line();
+            let severity = finding.severity.max(Severity::Warning);
+            let line = Finding { severity, object, ..finding.clone() }.line();
             if finding.fix.is_empty() { line } else { format!("{line}; {}", finding.fix) }
         };
-        let lines = report.findings.iter().map(line).chain(report.forecast.lines());
+        let lines = merge(&report.findings).into_iter().map(line).chain(report.forecast.lines());
         let order = self.order(&world.plan).filter(|_| self.repair.0);
         let lines: Vec<_> = order.into_iter().chain(lines).chain(reviewed.lines).collect();
         let serial = world.plan.serial();

@@ -104,13 +104,13 @@ fn slow_disk(host: &str, etcd: &Etcd) -> Option<Finding> {
 /// Describes the writes that take longer than the limits.
 pub(crate) fn slow_writes(etcd: &Etcd) -> Option<String> {
     let (log, database) = etcd.disk_latencies?;
-    let of_log = (log > MAX_LOG_LATENCY)
-        .then(|| format!("log {:.0} ms (limit {:.0})", log * 1e3, MAX_LOG_LATENCY * 1e3));
-    let of_database = (database > MAX_DATABASE_LATENCY).then(|| {
-        format!("database {:.0} ms (limit {:.0})", database * 1e3, MAX_DATABASE_LATENCY * 1e3)
+    let writes = [("log", log, MAX_LOG_LATENCY), ("database", database, MAX_DATABASE_LATENCY)];
+    let slow = writes.into_iter().filter(|(_, seconds, limit)| seconds > limit);
+    let slow = slow.map(|(file, seconds, limit)| {
+        format!("{:.0} ms to write its {file} (limit {:.0})", seconds * 1e3, limit * 1e3)
     });
-    let slow: Vec<_> = of_log.into_iter().chain(of_database).collect();
-    (!slow.is_empty()).then(|| format!("99 % of etcd's writes to disk take up to: {}", few(slow)))
+    let slow = slow.collect::<Vec<_>>().join(" and ");
+    (!slow.is_empty()).then(|| format!("etcd takes {slow}, at the 99th percentile"))
 }
 
 /// Finds control plane nodes without an etcd member: some of them, or all (external etcd).
@@ -491,7 +491,11 @@ mod tests {
         assert_eq!(found((0.009, 0.024)), []);
         let slow = found((0.0164, 0.02));
         assert!(ids(&slow) == [Id::EtcdDiskSlow] && !slow[0].stops());
-        assert!(slow[0].evidence.ends_with("log 16 ms (limit 10)"), "{}", slow[0].evidence);
+        assert!(
+            slow[0].evidence.contains("16 ms to write its log (limit 10),"),
+            "{}",
+            slow[0].evidence
+        );
     }
 
     #[test]

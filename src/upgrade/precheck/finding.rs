@@ -1,10 +1,15 @@
 //! Findings of the checks.
 
 pub(crate) use crate::upgrade::lists::few;
+use indexmap::IndexMap;
+use kup_host::lists::first_names;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use super::finding_id::Id;
+
+/// Number of objects that a line of the output names.
+pub(super) const NAMED: usize = 8;
 
 /// Severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -88,8 +93,12 @@ impl Finding {
 
     /// Formats the finding on one line.
     pub(crate) fn line(&self) -> String {
+        self.line_about(&self.object)
+    }
+
+    fn line_about(&self, objects: &str) -> String {
         let word = if self.ignored { "ignored" } else { self.severity.word() };
-        format!("{word} {} {}: {}", self.id, self.object, self.evidence)
+        format!("{word} {} {objects}: {}", self.id, self.evidence)
     }
 
     /// Returns true if the finding prevents the upgrade.
@@ -98,24 +107,44 @@ impl Finding {
     }
 }
 
+/// Groups the findings that differ only in their objects.
+pub(super) fn merge<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Vec<Vec<&'a Finding>> {
+    let mut groups: IndexMap<_, Vec<_>> = IndexMap::new();
+    for finding in findings {
+        let Finding { id, severity, ignored, evidence, fix, .. } = finding;
+        groups.entry((id, severity, ignored, evidence, fix)).or_default().push(finding);
+    }
+    groups.into_values().collect()
+}
+
+/// Formats findings for people. Those that would differ only in their objects share a line, which names `shown` of these.
+pub(super) fn merged_lines(findings: &[Finding], shown: usize) -> Vec<String> {
+    let mut objects: IndexMap<_, (&Finding, Vec<_>)> = IndexMap::new();
+    for finding in findings {
+        let entry = objects.entry(finding.line_about("")).or_insert((finding, Vec::new()));
+        entry.1.push(&finding.object);
+    }
+    objects.into_values().map(|(first, all)| first.line_about(&first_names(all, shown))).collect()
+}
+
 /// The result of a module that has findings of its own.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Found {
     /// The findings, as `precheck` returns them.
     findings: Vec<Finding>,
-    /// The findings, one line each.
+    /// The findings as lines. Those that differ only in their objects share one.
     pub lines: Vec<String>,
 }
 
 impl Found {
     pub(crate) fn new(findings: Vec<Finding>) -> Self {
-        Self { lines: findings.iter().map(Finding::line).collect(), findings }
+        Self { lines: merged_lines(&findings, NAMED), findings }
     }
 }
 
 /// Names a finding's `affected` objects if they are few, and otherwise an example.
 pub(super) fn first_few(objects: &[String]) -> String {
-    kup_host::lists::first_names(objects, if objects.len() > 3 { 1 } else { 3 })
+    first_names(objects, if objects.len() > 3 { 1 } else { 3 })
 }
 
 /// Returns the fix for a setting in the cluster's configuration. `options` are those of the run.
@@ -130,6 +159,20 @@ pub(super) fn reconfigure(change: &str, options: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn same_finding_on_many_hosts_is_one_line() {
+        let swap = |host| Finding::warning(Id::SwapActive, host, "swap is on").fix(host);
+        let ignored = Finding { ignored: true, ..swap("w4") };
+
+        let lines = merged_lines(&[swap("w1"), ignored, swap("w2"), swap("w3")], 2);
+
+        let expected = [
+            "warning swap-active w1, w2 and 1 more: swap is on",
+            "ignored swap-active w4: swap is on",
+        ];
+        assert_eq!(lines, expected);
+    }
 
     #[test]
     fn long_list_of_names_is_shortened() {

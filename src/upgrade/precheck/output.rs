@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::drain_plan::Drains;
+use super::finding::{NAMED, merged_lines};
 use super::{FINDINGS_WIDTH, Finding, Report, World, missing_images};
 use crate::actions::{Error, Failure, Milestone, Outcome, output};
 use crate::events::EXPLANATION;
@@ -59,9 +60,11 @@ impl Output {
         }
     }
 
-    fn proofs(&self) -> impl Iterator<Item = Proof> {
-        let checked =
-            Checked { findings: self.lines.clone(), missing_images: self.missing_images.clone() };
+    fn proofs(&self, findings: &[Finding]) -> impl Iterator<Item = Proof> {
+        let checked = Checked {
+            findings: merged_lines(findings, NAMED),
+            missing_images: self.missing_images.clone(),
+        };
         let drains = Drains {
             nodes: self.upgrade.iter().flat_map(|plan| plan.drained.clone()).collect(),
             workers: self.workers.clone(),
@@ -80,12 +83,14 @@ pub(super) fn outcome(report: &Report, changed: bool, output: &Output) -> Result
     let mut result = output::outcome(report)?.result;
     let milestones = vec![
         Milestone::Plan(report.milestone()),
-        Milestone::evidence(Topic::Findings, output.lines.clone()),
+        Milestone::evidence(Topic::Findings, merged_lines(&report.findings, usize::MAX)),
     ];
     if report.errors == 0 {
         result.extend(output::outcome(output)?.result);
         let outcome = Outcome { result, changed, milestones, ..Outcome::default() };
-        return Ok(outcome.with("msg", report.counts()).with_proofs(output.proofs()));
+        return Ok(outcome
+            .with("msg", report.counts())
+            .with_proofs(output.proofs(&report.findings)));
     }
 
     let explanation =

@@ -247,19 +247,24 @@ impl Report {
         self.findings.iter().filter(move |finding| is_edit(finding.id) && !finding.stops())
     }
 
-    /// Formats the counts: `2 errors, 1 warning, 0 infos, 1 ignored`.
     pub(crate) fn counts(&self) -> String {
-        let mut text = format!(
-            "{}, {}, {}",
-            counted(self.errors, "error"),
-            counted(self.warnings, "warning"),
-            counted(self.infos, "info")
-        );
-        if self.ignored > 0 {
-            text += &format!(", {} ignored", self.ignored);
-        }
-        text
+        counts(&self.findings)
     }
+}
+
+/// Formats the numbers of findings: `2 errors, 1 warning, 0 infos, 1 ignored`.
+pub(super) fn counts<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> String {
+    let (ignored, others): (Vec<&Finding>, Vec<_>) =
+        findings.into_iter().partition(|finding| finding.ignored);
+    let mut parts =
+        Vec::from([Severity::Error, Severity::Warning, Severity::Info].map(|severity| {
+            let count = others.iter().filter(|finding| finding.severity == severity).count();
+            counted(count, severity.word())
+        }));
+    if !ignored.is_empty() {
+        parts.push(format!("{} ignored", ignored.len()));
+    }
+    parts.join(", ")
 }
 
 #[cfg(test)]

@@ -2,8 +2,8 @@
 
 use indexmap::IndexMap;
 
-use super::finding::{Finding, Severity, few};
-use super::report::Report;
+use super::finding::{Finding, Severity, few, merge};
+use super::report::{Report, counts};
 use crate::terminal::lines_and_commands;
 use crate::upgrade::lists::counted;
 
@@ -45,11 +45,11 @@ impl Report {
             .map(|finding| finding.id.name())
             .collect();
         ids.dedup();
+        // A finding on several hosts is printed once, so it counts once.
+        let counts = counts(merge(&self.findings).into_iter().map(|group| group[0]));
         match ids.is_empty() {
-            true => format!("{text}\n{}\n", self.counts()),
-            false => {
-                format!("{text}\n{}; blocked by {}\n", self.counts(), ids.join(", "))
-            }
+            true => format!("{text}\n{counts}\n"),
+            false => format!("{text}\n{counts}; blocked by {}\n", ids.join(", ")),
         }
     }
 
@@ -61,18 +61,18 @@ impl Report {
 
 /// Formats findings. Those that are identical on several hosts are merged.
 fn blocks<'a>(findings: impl IntoIterator<Item = &'a Finding>, columns: usize) -> String {
-    let mut kinds: IndexMap<_, IndexMap<_, Vec<&Finding>>> = IndexMap::new();
-    for finding in findings {
-        let of_kind = kinds.entry((finding.id, finding.severity, finding.ignored)).or_default();
-        of_kind.entry((&finding.evidence, &finding.fix)).or_default().push(finding);
+    let mut kinds: IndexMap<_, Vec<_>> = IndexMap::new();
+    for group in merge(findings) {
+        let Finding { id, severity, ignored, .. } = *group[0];
+        kinds.entry((id, severity, ignored)).or_default().push(group);
     }
 
     let mut text = String::new();
     for ((id, severity, is_ignored), groups) in kinds {
         let shown = if severity == Severity::Error && !is_ignored { usize::MAX } else { SHOWN };
-        text.extend(groups.values().take(shown).map(|group| block(group, columns)));
+        text.extend(groups.iter().take(shown).map(|group| block(group, columns)));
 
-        let more: usize = groups.values().skip(shown).map(Vec::len).sum();
+        let more = groups.len().saturating_sub(shown);
         if more > 0 {
             text += &format!("{:9}{more} more of {id}: --format json lists all\n", "");
         }
@@ -151,7 +151,7 @@ ERROR    node-not-ready: w1
         ]);
 
         assert!(
-            text.contains("package-version-missing: w1, w2\n") && text.contains("3 errors,"),
+            text.contains("package-version-missing: w1, w2\n") && text.contains("2 errors,"),
             "{text}"
         );
     }

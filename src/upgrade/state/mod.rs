@@ -56,7 +56,7 @@ struct RunState {
     path: Option<Path>,
     /// The work of the upgrade to the next version.
     plan: Option<Plan>,
-    /// Findings of the precheck, one line each.
+    /// Findings of the precheck as lines. Those that differ only in their objects share one.
     findings: Vec<String>,
     #[serde(skip)]
     missing_images: BTreeMap<String, Vec<String>>,
@@ -95,7 +95,7 @@ struct RunState {
     opened_backup: Option<String>,
     /// Directory with the snapshot that a recovery has made from the data of a member.
     member_snapshot: Option<String>,
-    /// Findings of the trial, one line each, or a sentence that says so if there are none.
+    /// Findings of the trial as lines, or a sentence that says so if there are none.
     trial: Option<Vec<String>>,
     /// The failures of an upgrade with `rollback_automatically`, and their consequence.
     decision: Decision,

@@ -90,7 +90,7 @@ pub(crate) struct Tried {
 
 impl Tried {
     fn new(report: &Report, objects: usize) -> Self {
-        let mut lines: Vec<_> = report.findings.iter().map(precheck::Finding::line).collect();
+        let mut lines = precheck::Found::new(report.findings.clone()).lines;
         if lines.is_empty() {
             lines.push(format!(
                 "{} starts on a copy of the cluster, and reads all {objects} objects",
