@@ -78,6 +78,8 @@ pub enum Event {
     ItemFinished(HostResult),
     /// A task has finished on a host.
     HostFinished(HostResult),
+    /// A task is not run on a host, because it was completed before the run was resumed.
+    AlreadyDone,
     /// An include has finished on a host; [`Event::Included`] names the included file.
     IncludeFinished(HostResult),
     /// The condition of `until` is not met, so the task is retried.
@@ -192,6 +194,7 @@ impl Event {
             | Self::TaskStarted { .. }
             | Self::HostStarted { .. }
             | Self::TaskNeeded { .. }
+            | Self::AlreadyDone
             | Self::AsyncPoll { .. }
             | Self::AsyncOk { .. }
             | Self::AsyncFailed { .. }

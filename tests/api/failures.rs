@@ -104,7 +104,12 @@ fn guide_leads_past_a_failed_download_and_a_node_that_is_not_ready() {
         host.has_broken_kubelet = false;
         host.kubelet = host.packages["kubelet"].clone();
     });
-    user.arg("resume").run().assert_message(&format!("w1 from {previous} to {target}"));
+    let resumed = user.arg("resume").run();
+    resumed.assert_message(&format!("w1 from {previous} to {target}"));
+    for old in ["single-control-plane", "etcd revision"] {
+        stopped.assert_message(old);
+        assert!(!resumed.unwrapped().contains(old), "'{old}' is repeated:\n{resumed}");
+    }
     hosts.assert_version(new());
     cluster.assert_restored();
 }

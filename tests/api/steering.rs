@@ -42,12 +42,14 @@ fn pods_do_not_pile_up_in_an_upgrade_or_its_rollback() {
         planned.is_some_and(|planned| planned.abs_diff(fullest as u64) <= 3),
         "{planned:?}, not {fullest}"
     );
+    let report = user.arg("report").run();
     let history = cluster.history(Kind::POD);
     user.args("rollback --yes").run();
 
     let most = history.most_on_a_node().max(fullest);
     assert!(most <= 2 * APPS.len(), "a node had {most} pods:\n{upgraded}");
-    upgraded.assert_message("the fullest node is w");
+    report.assert_message("the fullest node is w");
+    assert!(!upgraded.contains("fullest") && !upgraded.contains("moved once"), "{upgraded}");
     // After four workers, pods are steered away from all others.
     upgraded.assert_message("batch of 3, 8 tainted");
     cluster.assert_restored();

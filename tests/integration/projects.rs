@@ -26,7 +26,9 @@ fn ansible_cfg_does_not_change_a_command() {
         output.contains("Lock the cluster") && output.contains("Failed to connect"),
         "{output}"
     );
-    for text in ["TASK [", "censored", "has been hidden", "unixy", "====="] {
+    assert_eq!(output.unwrapped().matches("Failed to connect").count(), 1, "{output}");
+    assert!(output.unwrapped().contains("failed cp1: Failed to connect"), "{output}");
+    for text in ["TASK [", "censored", "has been hidden", "unixy", "=====", "Find the nodes"] {
         assert!(!output.contains(text), "{text}: {output}");
     }
 

@@ -133,7 +133,7 @@ fn continue_recording(
     let (id, done) = (recording.journal.id(), progress.count_done());
     let but = match progress.count_undone() {
         0 => "",
-        _ => ", but a block that has failed begins again",
+        _ => ", except those in a block that failed",
     };
     println!("Resuming run {id}: {done} completed tasks are not run again{but}");
     recording.progress = progress;

@@ -51,7 +51,9 @@ pub(crate) fn run(
 
     let mut reporters: Vec<Box<dyn Reporter>> = vec![Box::new(progress.clone())];
     if settings.output.callback == Callback::Own {
-        reporters.push(Box::new(OverviewReporter::start(&settings, progress, is_rehearsal)));
+        let has_summary = prepared.recording.is_some() && procedure.is_some() && !common.check;
+        let overview = OverviewReporter::start(&settings, progress, is_rehearsal, has_summary);
+        reporters.push(Box::new(overview));
     } else if !std::io::stdout().is_terminal() {
         reporters.push(Box::new(Heartbeat::start(&settings)));
     }

@@ -108,7 +108,7 @@ async fn look(
 pub(super) fn obstacle(node: &Node, version: &str) -> Option<String> {
     let running = node.kubelet_version();
     if !version.is_empty() && running.trim_start_matches('v') != version {
-        return Some(format!("it runs kubelet {running}, not v{version}"));
+        return Some(format!("it last reported kubelet {running}, not v{version}"));
     }
     node.unreadiness()
 }

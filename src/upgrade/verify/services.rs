@@ -26,7 +26,7 @@ const WATCH: &str = "the watch of the Services";
 const START: Duration = Duration::from_secs(10);
 
 /// Watches the cluster's EndpointSlices until the run ends. The summary and the report then name each Service that was without
-/// a ready pod, each host port that has moved, and the fullest node. A few hosts resolve a name meanwhile, and those failures are
+/// a ready pod and each host port that has moved; the report adds the fullest node. A few hosts resolve a name meanwhile, and those failures are
 /// listed too. It also starts while the API is unavailable, and does nothing in check mode.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

@@ -263,7 +263,7 @@ mod tests {
         let check = |node: Node, kubelet| found(node_problem(&node, kubelet, true));
         assert_eq!(check(node("v1.33.4", true), "1.33.4"), None);
         assert_eq!(check(node("v1.32.3", true), ""), None);
-        let older = "node w1: it runs kubelet v1.32.3, not v1.33.4".to_owned();
+        let older = "node w1: it last reported kubelet v1.32.3, not v1.33.4".to_owned();
         assert_eq!(check(node("v1.32.3", false), "1.33.4"), Some((older, false)));
         assert_eq!(
             check(node("v1.33.4", false), "1.33.4"),

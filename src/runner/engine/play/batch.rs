@@ -444,6 +444,7 @@ impl<'a> Batch<'a> {
             position.rescuable,
         );
         if outcome.resumed {
+            self.run.services.events.emit(Event::AlreadyDone);
             return;
         }
         let includes = !outcome.includes.is_empty() && outcome.status == Status::Ok;

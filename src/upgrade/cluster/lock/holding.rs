@@ -16,6 +16,7 @@ use crate::kubernetes::lease::{
     self, Acquisition, CLUSTER_LOCK, Heartbeat, Holder, Observer, Renewed,
 };
 use crate::kubernetes::{Api, ApiError};
+use crate::upgrade::cluster::ClusterContext;
 use crate::upgrade::cluster::activity::Activity;
 use kup_node::cluster_lock::NEWER;
 
@@ -197,6 +198,13 @@ async fn try_acquire(
                     from.get_or_insert(holder);
                 }
                 held.file = Some(file.clone());
+                None
+            }
+            // The next task of the procedure reports the cause.
+            Err(Error::Unreachable(cause))
+                if context.clusters().setup.procedure.is_some() && why_not == [cause.as_str()] =>
+            {
+                why_not = vec!["the control plane node is unreachable".to_owned()];
                 None
             }
             Err(error) => {

@@ -2,6 +2,8 @@
 //! happens to a node, and everything that a person has to read. On a terminal, the lines below it show what each
 //! node does now.
 
+mod withheld;
+
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
@@ -9,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value as Json;
 
+use self::withheld::Withheld;
 use super::NodeProgress;
 use super::cause::Cause;
 use super::layout::{clock, cut, wrap};
@@ -38,9 +41,16 @@ const DECLINED: &str = "Nothing was changed: not confirmed; --yes starts without
 pub(crate) struct OverviewReporter(Arc<Mutex<Overview>>);
 
 impl OverviewReporter {
-    pub(crate) fn start(settings: &Settings, progress: NodeProgress, is_rehearsal: bool) -> Self {
-        let overview =
-            Arc::new(Mutex::new(Overview { is_rehearsal, ..Overview::new(settings, progress) }));
+    /// With `has_summary`, a summary with the failures follows the output.
+    pub(crate) fn start(
+        settings: &Settings,
+        progress: NodeProgress,
+        is_rehearsal: bool,
+        has_summary: bool,
+    ) -> Self {
+        let withheld = Withheld::new(has_summary);
+        let overview = Overview { is_rehearsal, withheld, ..Overview::new(settings, progress) };
+        let overview = Arc::new(Mutex::new(overview));
         let shared = Arc::downgrade(&overview);
         thread::spawn(move || tick(&shared));
         Self(overview)
@@ -102,6 +112,7 @@ struct Overview {
     table: Option<String>,
     /// Versions of the kubelets that were installed.
     installed: HashMap<String, String>,
+    withheld: Withheld,
 }
 
 impl Overview {
@@ -123,6 +134,7 @@ impl Overview {
             plan: Vec::new(),
             table: None,
             installed: HashMap::new(),
+            withheld: Withheld::default(),
         }
     }
 
@@ -142,6 +154,7 @@ impl Overview {
                 self.unprinted = Some(Phase { title, at: self.started.elapsed() });
             }
             Event::HostStarted { .. } => self.is_paused = false,
+            Event::AlreadyDone => return self.withheld.pass_completed_task(),
             Event::ItemFinished(result) if result.task.declaration.quirks.displays => {
                 self.displayed(result);
             }
@@ -166,6 +179,8 @@ impl Overview {
             }
             Event::Message { text } => self.print(Colour::Plain, "", text),
             Event::Recap { .. } => {
+                self.withheld.leave_causes_to_summary();
+                self.print_withheld();
                 self.print_plan();
                 return self.pause();
             }
@@ -194,6 +209,13 @@ impl Overview {
 
     fn finished(&mut self, result: &HostResult) {
         self.is_paused = false;
+        if !self.failed_to_stderr && self.withheld.keep_cause(result) {
+            self.table = None;
+            self.print_title();
+            let text = format!("{} is unreachable", result.host);
+            return self.print_at(self.started.elapsed(), Colour::Unreachable, "  ", &text);
+        }
+
         let declaration = result.task.declaration;
         // Variables and facts of the run are not worth a line, nor is a task that was not needed.
         let Quirks { gathers_facts, sets_variables, is_routine, .. } = declaration.quirks;
@@ -293,7 +315,7 @@ impl Overview {
         for pod in returned {
             self.print(Colour::Warning, "    ", &format!("{pod} {RETURNED}"));
         }
-        for (budget, seconds) in waited {
+        for (budget, seconds) in waited.iter().filter(|(_, seconds)| **seconds > 0) {
             let time = duration(*seconds as f64);
             self.print(Colour::Plain, "    ", &format!("budget {budget} delayed it for {time}"));
         }
@@ -343,7 +365,9 @@ impl Overview {
                 other => json::pretty(other),
             };
             let text = if name == "msg" { text } else { format!("{name}: {text}") };
-            self.print(Colour::Plain, "  ", &text);
+            if !self.withheld.keep_message(&text) {
+                self.print(Colour::Plain, "  ", &text);
+            }
         }
     }
 
@@ -354,7 +378,23 @@ impl Overview {
         }
     }
 
+    /// Prints what has to precede the next output.
     fn print_phase(&mut self) {
+        self.print_withheld();
+        self.print_title();
+    }
+
+    fn print_withheld(&mut self) {
+        for text in self.withheld.take_causes() {
+            self.print_at(self.started.elapsed(), Colour::Unreachable, "  ", &text);
+        }
+        for text in self.withheld.take_messages() {
+            self.print_title();
+            self.print_at(self.started.elapsed(), Colour::Plain, "  ", &text);
+        }
+    }
+
+    fn print_title(&mut self) {
         if let Some(Phase { title, at }) = self.unprinted.take() {
             self.print_plan();
             self.print_at(at, Colour::Plain, "", &title);

@@ -4,26 +4,26 @@ use super::RunReport;
 use crate::upgrade::precheck::few;
 
 impl RunReport {
-    /// Describes the fullest node, and the Deployments whose replicas the run has gathered on one node.
-    pub(super) fn distribution_lines(&self) -> Vec<String> {
-        let seen = self.services.as_ref().map(|services| &services.distributions[..]);
-        let Some([before, .., after]) = seen else { return Vec::new() };
-        let mut lines = Vec::new();
+    /// Describes the node with the most pods, if it has gained some and is still in the cluster.
+    pub(super) fn fullest_node(&self) -> Option<String> {
+        let [before, .., after] = &self.services.as_ref()?.distributions[..] else { return None };
+        let (node, count) = after.pods.iter().max_by_key(|(_, count)| **count)?;
+        let earlier = before.pods.get(node).unwrap_or(&0);
+        let all: usize = after.pods.values().sum();
 
-        if let Some((node, count)) = after.pods.iter().max_by_key(|(_, count)| **count) {
-            let earlier = before.pods.get(node).unwrap_or(&0);
-            let all: usize = after.pods.values().sum();
-            if count > earlier {
-                lines.push(format!("the fullest node is {node}, with {count} of {all} movable pods; it had {earlier}"));
-            }
-        }
+        (count > earlier && !self.has_departed(node)).then(|| {
+            format!("the fullest node is {node}: it runs {count} of the {all} pods that drains move, up from {earlier}")
+        })
+    }
 
+    /// Describes the Deployments whose replicas the run has gathered on one node.
+    pub(super) fn gathered_replicas(&self) -> Option<String> {
+        let [before, .., after] = &self.services.as_ref()?.distributions[..] else { return None };
         let gathered =
             after.gathered.iter().filter(|(name, _)| !before.gathered.contains_key(*name));
         let gathered: Vec<_> = gathered.map(|(name, node)| format!("{name} on {node}")).collect();
-        if !gathered.is_empty() {
-            lines.push(format!("all replicas now share one node: {}", few(gathered)));
-        }
-        lines
+
+        (!gathered.is_empty())
+            .then(|| format!("all replicas now share one node: {}", few(gathered)))
     }
 }

@@ -49,6 +49,7 @@ pub(super) use command::playbook_name;
 pub(crate) use nodes::{Node, RETURNED, replaced_kubelet};
 pub(crate) use replay::events as replay;
 pub(crate) use result::Look;
+pub(super) use text::SHOWN;
 
 /// Report about a run, in the order of its journal.
 #[derive(Debug, Default, Serialize)]

@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::{Value as Json, json};
 
 use super::RunReport;
+use crate::events::UNHEALTHY;
 use crate::journal::testing::written;
 use crate::journal::{History, State, Summary};
 use crate::upgrade::report::failure_in_log;
@@ -305,6 +306,24 @@ fn summary_has_the_longest_outage_of_an_api_server() {
 }
 
 #[test]
+fn summary_has_each_failure_once_and_the_news_before_the_nodes() {
+    let mut records = upgrade();
+    let unhealthy = json!({UNHEALTHY: ["Deployment shop/web: 0 of 1 pods are ready"]});
+    records.push(ended(15, "w1", "Compare", "k8s_health", unhealthy));
+    for host in ["w1", "w2"] {
+        let result = json!({"failed": true, "msg": "no space"});
+        records.push(ended(20, host, "Install", "apt_hold", result));
+        records.push(task(20, host, "Install", "failed"));
+    }
+
+    let summary = report(&records, State::Failed).summary();
+
+    let lines: Vec<_> = summary.lines().skip(2).take(3).collect();
+    assert_eq!(lines[0], "  failed    Install on w1, w2: no space");
+    assert!(lines[1].starts_with("  unhealthy") && lines[2].starts_with("  node"), "{summary}");
+}
+
+#[test]
 fn report_names_the_moves_of_each_pod() {
     let mut records = upgrade();
     for (second, node, pod, created) in
@@ -321,6 +340,7 @@ fn report_names_the_moves_of_each_pod() {
         assert!(text.contains("1 pod moved twice"), "{text}");
         assert!(text.contains("web-a moved twice: from w1, as web-b from w2"), "{text}");
     }
+    assert!(!report.summary().contains("moved"), "{}", report.summary());
     let evictions = json!([{"pod": "web-a", "node": "w1"}, {"pod": "web-b", "node": "w2"}]);
     assert_eq!(json!(report)["pods"], json!([{"name": "web-a", "evictions": evictions}]));
 }
@@ -348,7 +368,7 @@ fn time_between_sessions_counts_only_for_cordoned_nodes() {
         json!({"record": "play", "at": "2026-01-01T05:00:00Z", "name": "Workers", "hosts": ["w1"]}),
         json!({"record": "ended", "at": "2026-01-01T05:00:10Z", "host": "w1", "task": "Drain the node",
             "turn": 0, "name": "Drain the node", "module": "kubectl_drain", "again": true,
-            "result": {"name": "w1", "evicted": ["default/a"], "waited_for": {"default/a": 7}}}),
+            "result": {"name": "w1", "evicted": ["default/a"], "waited_for": {"default/a": 7, "default/b": 0}}}),
         json!({"record": "task", "at": "2026-01-01T05:00:10Z", "host": "w1", "task": "Drain the node",
             "turn": 0, "name": "Drain the node", "status": "changed", "rescued": false}),
         json!({"record": "uncordoned", "at": "2026-01-01T05:00:20Z", "node": "w1", "cluster": "c"}),
@@ -360,6 +380,9 @@ fn time_between_sessions_counts_only_for_cordoned_nodes() {
     assert_eq!(phases, ["Check", "Workers"]);
     let text = report.text();
     assert!(text.contains("budget default/a delayed the drain for 7 s"), "{text}");
+    for text in [text, report.html().expect("a page")] {
+        assert!(!text.contains("default/b") && !text.contains("default&#x2f;b"), "{text}");
+    }
 }
 
 #[test]

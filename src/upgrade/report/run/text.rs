@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use indexmap::IndexMap;
+
 use super::{Kind, NextStep, Node, RETURNED, RunReport, Task, moves};
 use crate::events::Status;
 use crate::journal::State;
@@ -14,7 +16,7 @@ use crate::upgrade::report::log::FAILED;
 use kup_host::lists::first_names;
 
 /// Number of nodes and failures that are listed.
-const SHOWN: usize = 5;
+pub(crate) const SHOWN: usize = 5;
 /// Number of lines of a failure in a summary.
 const CAUSE: usize = 6;
 /// Number of the precheck's warnings that follow a failure.
@@ -37,9 +39,10 @@ impl RunReport {
         if let Some(original) = &self.original {
             line("original", original);
         }
-        let failures: Vec<_> = self.failures().collect();
-        for task in failures.iter().take(SHOWN) {
-            let text = self.cause(failure(task));
+        let failures = self.merged_failures();
+        for tasks in failures.iter().take(SHOWN) {
+            let task = tasks[0];
+            let text = self.cause(task, &few(tasks.iter().map(|task| &task.host)));
             let lines = text.lines().chain(task.output.iter().map(String::as_str));
             let lines: Vec<_> = lines.filter(|line| !line.trim().is_empty()).collect();
             for (index, text) in lines.iter().take(cause).enumerate() {
@@ -50,15 +53,34 @@ impl RunReport {
                 line("", &format!("… {more} more lines: kup-play report {}", self.id));
             }
             let earlier = self.findings.iter().filter(|finding| !finding.stops());
-            for finding in
-                earlier.filter(|finding| finding.concerns(&task.host, &task.message)).take(RELATED)
-            {
+            let related = earlier.filter(|finding| {
+                tasks.iter().any(|task| finding.concerns(&task.host, &task.message))
+            });
+            for finding in related.take(RELATED) {
                 line("precheck", &finding.line());
             }
         }
         if failures.len() > SHOWN {
             line(FAILED, &format!("{} more tasks", failures.len() - SHOWN));
         }
+
+        // Problems and surprises come before the account of the work.
+        for (label, text) in self.health_lines() {
+            line(label, &text);
+        }
+        if !self.left.is_empty() {
+            line("left", &first_names(&self.left, SHOWN));
+        }
+        for (label, text) in
+            [self.membership_lines(), self.etcd_restore.lines(), self.traffic_lines()].concat()
+        {
+            line(label, &text);
+        }
+        if let Some(result) = self.outcome.as_ref().filter(|result| !result.without_hook.is_empty())
+        {
+            line("hook", &describe_pending_hook(&few(&result.without_hook)));
+        }
+
         let mut nodes: Vec<_> = self.nodes.iter().collect();
         if nodes.len() > SHOWN {
             nodes.sort_by(|a, b| {
@@ -81,24 +103,11 @@ impl RunReport {
                 ),
             );
         }
-        if !self.left.is_empty() {
-            line("left", &first_names(&self.left, SHOWN));
-        }
-        for (label, text) in
-            [self.membership_lines(), self.etcd_restore.lines(), self.traffic_lines()].concat()
-        {
-            line(label, &text);
-        }
-        if let Some(result) = self.outcome.as_ref().filter(|result| !result.without_hook.is_empty())
-        {
-            line("hook", &describe_pending_hook(&few(&result.without_hook)));
-        }
         if let Some(updates) = self.evidence.updates() {
             line("updated", &updates);
         }
-        if !self.moves.is_empty() {
-            line("pods", &moves::describe(&self.moves));
-            self.distribution_lines().iter().for_each(|text| line("", text));
+        if let Some(gathered) = self.gathered_replicas() {
+            line("pods", &gathered);
         }
         if let Some(outage) = self.api_outage() {
             line("API", &outage);
@@ -127,9 +136,6 @@ impl RunReport {
         if !self.ignored.is_empty() {
             line("ignored", &self.ignored.join(", "));
         }
-        for (label, text) in self.health_lines() {
-            line(label, &text);
-        }
         if !self.own_files.is_empty() {
             line("own files", &self.own_files.join(", "));
         }
@@ -146,6 +152,15 @@ impl RunReport {
             text += &format!("{state}\n");
         }
         text
+    }
+
+    /// Returns the failures. Those of one task with the same cause on several hosts are together.
+    fn merged_failures(&self) -> Vec<Vec<&Task>> {
+        let mut merged: IndexMap<_, Vec<_>> = IndexMap::new();
+        for task in self.failures() {
+            merged.entry((&task.name, &task.message, &task.output)).or_default().push(task);
+        }
+        merged.into_values().collect()
     }
 
     /// Describes the outages of this many Services, unless the run has done nothing that could cause one.
@@ -252,7 +267,7 @@ impl RunReport {
             }
         }
         for node in &self.nodes {
-            for (budget, seconds) in &node.waited {
+            for (budget, seconds) in node.waited.iter().filter(|(_, seconds)| **seconds > 0) {
                 let seconds = duration(*seconds as f64);
                 let _ = writeln!(
                     text,
@@ -269,6 +284,12 @@ impl RunReport {
             for (pod, why) in node.blocked.iter().chain(&node.unreplaced) {
                 let _ = writeln!(text, "{}: {pod} {why}", node.name);
             }
+        }
+        if !self.moves.is_empty() {
+            let _ = writeln!(text, "{}", moves::describe(&self.moves));
+        }
+        if let Some(fullest) = self.fullest_node() {
+            let _ = writeln!(text, "{fullest}");
         }
         for pod in &self.pods {
             let _ = writeln!(text, "pod {} {}", pod.name, pod.describe());
@@ -288,7 +309,8 @@ impl RunReport {
 
     /// Returns the whole message of the first failure, with its task and its host.
     pub(crate) fn first_cause(&self) -> Option<String> {
-        Some(self.cause(failure(self.failures().next()?)))
+        let task = self.failures().next()?;
+        Some(self.cause(task, &task.host))
     }
 
     /// Formats the duration, the command, the versions, the cluster and the user for a list of runs.
@@ -435,8 +457,14 @@ impl RunReport {
         lines
     }
 
-    /// Returns the reason for an automatic rollback if the failure only reports it.
-    fn cause(&self, failure: String) -> String {
+    /// Describes the failure of a task on these hosts, or the reason for an automatic rollback if it only reports that.
+    fn cause(&self, task: &Task, hosts: &str) -> String {
+        // Any other task would have failed as well.
+        if task.status == Status::Unreachable && !self.has_changes && task.host != "*" {
+            return format!("{hosts}: {}", task.message);
+        }
+
+        let failure = failure_on(task, hosts);
         let restored = self.rolled_back.as_ref().filter(|_| self.is_restored);
         let cause = restored.and_then(|version| {
             let (_, cause) =
@@ -501,9 +529,13 @@ fn node(node: &Node) -> String {
 
 /// Formats a failed task with its cause, which may have several lines.
 pub(super) fn failure(task: &Task) -> String {
+    failure_on(task, &task.host)
+}
+
+fn failure_on(task: &Task, hosts: &str) -> String {
     let mut text = task.name.clone();
     if task.host != "*" {
-        text += &format!(" on {}", task.host);
+        text += &format!(" on {hosts}");
     }
     match task.message.as_str() {
         "" => text,
