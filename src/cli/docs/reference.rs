@@ -33,20 +33,26 @@ fn commands_page_matches_the_definitions() {
 
 #[test]
 fn modules_page_matches_the_schemas() {
-    for (page, is_step) in [("reference/modules.md", false), ("reference/steps.md", true)] {
-        let modules = module_docs::all(&MODULES).filter(|module| {
-            MODULES.find(module.name).is_some_and(|spec| spec.declaration.is_step == is_step)
-        });
+    for page in ["modules.md", "steps.md"] {
+        let modules = module_docs::all(&MODULES).filter(|module| page_of(module.name) == page);
         let sections: Vec<_> = modules.map(|module| section(&module)).collect();
-        update_generated(page, &sections.join("\n"));
+        update_generated(&format!("reference/{page}"), &sections.join("\n"));
     }
+}
+
+fn page_of(module: &str) -> &'static str {
+    let is_step = MODULES.find(module).is_some_and(|spec| spec.declaration.is_step);
+    if is_step { "steps.md" } else { "modules.md" }
 }
 
 pub(crate) fn section(module: &ModuleDoc) -> String {
     let mut text = format!("## {}\n\n{}\n", module.name, module.description);
     if let Some(example) = super::examples::find(module.name) {
-        let links: Vec<_> =
-            example.neighbours.iter().map(|name| format!("[{name}](#{name})")).collect();
+        let mut links = Vec::new();
+        for name in &example.neighbours {
+            let page = Some(page_of(name)).filter(|page| *page != page_of(module.name));
+            links.push(format!("[{name}]({}#{name})", page.unwrap_or_default()));
+        }
         text += &format!("See also: {}.\n", links.join(", "));
         text += &format!("\n```yaml\n{}\n```\n", example.task(module.name));
     }
