@@ -168,6 +168,10 @@ impl Plan {
         let with = |is_meant: fn(&Node) -> bool| {
             few(self.nodes.iter().filter(|(_, it)| is_meant(it)).map(|(name, _)| name))
         };
+        let storing = match self.proxy {
+            true => "The cluster stores the other settings only in a run that includes",
+            false => "The cluster stores the settings only in a run that includes",
+        };
         let notes = [
             ("These nodes are drained", with(|node| node.drain)),
             (
@@ -175,7 +179,11 @@ impl Plan {
                 with(|node| node.kubelet && !node.drain),
             ),
             ("kube-proxy restarts on", if self.proxy { with(|_| true) } else { String::new() }),
-            ("The cluster stores the settings only in a run that includes", few(left_out)),
+            (
+                "All nodes share the settings of kube-proxy, which applies them at its next restart, without a drain, on",
+                if self.proxy { few(left_out) } else { String::new() },
+            ),
+            (storing, few(left_out)),
         ];
         let notes = notes.into_iter().filter(|(_, names)| !names.is_empty());
         let stored = self
@@ -326,6 +334,16 @@ mod tests {
                 (Node::default(), vec![change(KUBELET, path, None, Some(value))]);
             node.describe(&settings_host::Plan { changes, ..Default::default() });
             assert_eq!([node.drain, node.checkpoints], expected, "{path}");
+        }
+    }
+
+    #[test]
+    fn plan_names_the_left_out_nodes_that_get_the_settings_of_kube_proxy() {
+        let left_out = "w2".to_owned();
+        for proxy in [true, false] {
+            let notes = Plan { proxy, has_changes: true, ..Plan::default() }.notes(&[&left_out]);
+            let is_named = notes.iter().any(|note| note.ends_with("without a drain, on: w2"));
+            assert_eq!(is_named, proxy, "{notes:?}");
         }
     }
 
