@@ -43,7 +43,7 @@ enum Command {
         #[command(flatten)]
         common: Common,
     },
-    /// Take a snapshot, defragment one member after the other, and end the alarm NOSPACE
+    /// Take a snapshot, defragment one member after the other, and disarm the alarm NOSPACE
     Defragment(RepairOptions),
     /// Give a control plane node a new member, or join one that was reinstalled
     ReplaceMember {

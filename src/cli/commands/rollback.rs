@@ -32,7 +32,7 @@ const QUESTION: Question = Question {
 #[derive(Debug, Parser)]
 #[command(name = "kup-play rollback", version, args_override_self = false)]
 pub(super) struct Options {
-    /// Kubernetes version to roll back to [default: the version in the newest backup]
+    /// Kubernetes version to roll back to [default: the newest saved one before the current]
     #[arg(long, value_name = "VERSION")]
     pub to: Option<String>,
 
