@@ -122,7 +122,7 @@ fn registered_result_that_keeps_doubling_is_refused() {
 fn read_through_hostvars(level: &str) -> Test {
     let level = level.replace('@', "hostvars[inventory_hostname].@");
     let play = "[{hosts: all, gather_facts: false, tasks: [debug: {msg: '{{ v40 }}'}]}]";
-    Test::new().file("group_vars/all.yml", &levels(&level)).playbook(play).args("-i w1,")
+    Test::new().file("group_vars/all.yml", levels(&level)).playbook(play).args("-i w1,")
 }
 
 #[test]

@@ -83,7 +83,7 @@ async fn run_action(
             return Err(Stop::Error(error.to_string()));
         }
         MetaAction::FlushHandlers => {
-            batch.flush_handlers(hosts, Flush::Task { rescuable: position.rescuable }).await?
+            batch.flush_handlers(hosts, Flush::Task { rescuable: position.rescuable }).await?;
         }
         MetaAction::Noop => {}
         MetaAction::EndHost => hosts.iter().for_each(|host| batch.hosts.states.end(host)),
