@@ -14,7 +14,8 @@ fn commands_upgrade_a_cluster_and_print_what_the_guide_shows() {
     let lab = Lab::new(1, 2);
     lab.start_app();
     lab.kubectl(&["scale", "deployment/app", "--replicas=2"]);
-    lab.kubectl(&["wait", "pdb/app", "--for=jsonpath={.status.disruptionsAllowed}=0"]);
+    // Until the third pod is gone, the budget seems to cover more than the Deployment.
+    lab.kubectl(&["wait", "pdb/app", "--for=jsonpath={.status.expectedPods}=2"]);
     let user = newcomer(&lab);
 
     for (command, quoted) in examples() {
