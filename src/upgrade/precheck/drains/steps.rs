@@ -139,6 +139,13 @@ impl Node {
 }
 
 impl Step {
+    /// Returns the percentage of its CPU, memory or pods that the node of [`Self::fullest`] then uses, whichever is highest.
+    pub(crate) fn highest_percent(&self) -> Option<i64> {
+        let load = self.loads.first()?;
+        let pods = (load.pods * 100).checked_div(load.max_pods).unwrap_or_default();
+        Some(load.cpu_percent.max(load.memory_percent).max(pods))
+    }
+
     /// Describes the fullest of the nodes that get pods.
     pub(crate) fn fullest(&self) -> Option<String> {
         let Load { node, cpu_percent, memory_percent, pods, max_pods } = self.loads.first()?;

@@ -49,6 +49,22 @@ fn text_begins_with_the_table_of_the_upgrade() {
 }
 
 #[test]
+fn text_has_the_load_of_only_the_fullest_step() {
+    let step = |cpu: i64, pods: i64| {
+        let load = json!({"node": "w2", "cpu_percent": cpu, "memory_percent": 0, "pods": pods, "max_pods": 110});
+        json!({"is_control_plane": false, "minutes": 2, "loads": [load], "nodes": []})
+    };
+    let mut report = report(2, Vec::new());
+    let steps = json!([step(40, 9), step(5, 100), step(60, 9)]);
+    report.steps = serde_json::from_value(steps).expect("steps");
+
+    let text = plan(&report).text(100);
+
+    assert_eq!(text.matches("then has").count(), 1, "{text}");
+    assert!(text.contains("Step 2: w2 then has 100 of 110 pods"), "{text}");
+}
+
+#[test]
 fn text_names_each_pod_once_in_short_lines() {
     let report = report(40, Vec::new());
 

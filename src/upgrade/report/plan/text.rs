@@ -11,13 +11,11 @@ impl PlanReport<'_> {
         let mut text = table(&report.milestone(), Extent::Full, columns);
 
         let edits = report.edits().map(|edit| format!("{}: {}", edit.object, edit.evidence));
-        let loads = report
-            .steps
-            .iter()
-            .zip(1..)
-            .filter_map(|(step, number)| Some(format!("Step {number}: {}", step.fullest()?)));
+        let fullest = report.steps.iter().zip(1..).max_by_key(|(step, _)| step.highest_percent());
+        let load =
+            fullest.and_then(|(step, number)| Some(format!("Step {number}: {}", step.fullest()?)));
         text += &section("Nodes", self.node_lines(), columns);
-        text += &section("The fullest node that gets pods", loads, columns);
+        text += &section("The fullest node that gets pods", load.into_iter(), columns);
         text += &section("Edits and patches", edits, columns);
 
         if let Some(last) = self.last {
