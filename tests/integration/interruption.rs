@@ -153,12 +153,13 @@ fn signal_ends_loading_with_the_status_of_an_interrupted_run() {
 
 /// Interrupts a play while it renders `slow`, which creates the file `begun` and then never ends.
 fn interrupt_rendering(slow: &str, play: &str) -> Test {
-    // Each variable renders the previous one twice.
-    let previous = |n| format!("hostvars.w1.v{n}");
-    let level = |n| format!("v{}: '{{{{ {1} + {1} }}}}'\n", n + 1, previous(n));
-    let levels: String = (0..60).map(level).collect();
+    let loops = "{% for _ in range(9999) %}".repeat(3);
+    let busy = format!("{loops}{{% set last = first %}}{}", "{% endfor %}".repeat(3));
     let test = Test::new()
-        .file("group_vars/all.yml", format!("slow: \"{{{{ {slow} }}}}\"\nv0: 1\n{levels}"))
+        .file(
+            "group_vars/all.yml",
+            format!("slow: \"{{{{ {slow} }}}}\"\nfirst: 1\nbusy: '{busy}'\n"),
+        )
         .file("site.yml", format!("- hosts: all\n  gather_facts: false\n{play}"));
     let mut run = test.args("site.yml -c local -i w1, --journal").start();
     run.wait_until("the rendering has begun", || test.path("begun").exists());
@@ -172,7 +173,7 @@ fn interrupt_rendering(slow: &str, play: &str) -> Test {
     test
 }
 
-const BUSY: &str = "lookup('pipe', 'touch begun') ~ v60";
+const BUSY: &str = "lookup('pipe', 'touch begun') ~ busy";
 
 #[test]
 fn signal_ends_rendering_and_closes_the_journal() {
