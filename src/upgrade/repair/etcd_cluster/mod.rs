@@ -60,7 +60,7 @@ enum Purpose {
     Replace,
     /// Returns the member that is `removed`, and its `name`.
     Remove,
-    /// Returns the hosts whose service runs an earlier version, as `order`. Also asks those of the group `etcd`.
+    /// Returns the hosts whose service runs an earlier version, as `order`. Also asks the hosts in the group `etcd`.
     Upgrade,
 }
 

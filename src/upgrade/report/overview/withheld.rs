@@ -42,8 +42,7 @@ impl Withheld {
         self.messages.take().unwrap_or_default()
     }
 
-    /// Keeps the cause if the result is that of a host that is unreachable before the run's first change. Returns
-    /// whether it was kept.
+    /// Keeps the cause if the result's host is unreachable before the run's first change. Returns whether it was kept.
     pub(super) fn keep_cause(&mut self, result: &HostResult) -> bool {
         self.is_under_way |= result.status == Status::Changed;
         if result.status != Status::Unreachable
