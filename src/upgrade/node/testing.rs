@@ -1,12 +1,14 @@
 //! A node for tests: a temporary root directory, and fake programs.
 
 use std::fs;
-use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::os::fd::OwnedFd;
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use rustix::net::{self, AddressFamily, SocketType};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -111,20 +113,21 @@ pub(super) fn is_killed(pod: &mut Child) -> bool {
 }
 
 /// A port of the loopback address that refuses connections, and that no other test gets.
-pub(super) struct ClosedPort {
-    client: TcpStream,
-    _server: TcpListener,
-}
+///
+/// Its socket is bound, and does not listen. The port of a connected socket would not do: the kernel can give it to the next
+/// client too, which then connects to itself.
+pub(super) struct ClosedPort(OwnedFd);
 
 impl ClosedPort {
     pub(super) fn new() -> Self {
-        let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("bind a port");
-        let client = TcpStream::connect(server.local_addr().expect("an address")).expect("connect");
-        Self { client, _server: server }
+        let socket = net::socket(AddressFamily::INET, SocketType::STREAM, None).expect("a socket");
+        net::bind(&socket, &SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0)).expect("bind a port");
+        Self(socket)
     }
 
     pub(super) fn number(&self) -> u16 {
-        self.client.local_addr().expect("an address").port()
+        let address = net::getsockname(&self.0).expect("an address");
+        SocketAddrV4::try_from(address).expect("an address of IPv4").port()
     }
 }
 
