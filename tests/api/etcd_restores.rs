@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use crate::cluster::{Call, Cluster, Hosts, Kind};
 use crate::support::released::WITH_SHARED_VARIABLES;
-use crate::support::test::Test;
+use crate::support::test::{Test, UNREACHABLE};
 use crate::support::versions::{new, number, old};
 
 const MEMBERS: [&str; 3] = ["cp1", "cp2", "cp3"];
@@ -164,7 +164,7 @@ fn nodes_from_before_a_restore_survive_a_second_try_and_a_resume() {
     set_nodes_of_snapshot(&cluster);
     let backup = back_up(&user.file("inventory", inventory.replace("\nw2 ", "\n#")));
     set_later_nodes(&cluster);
-    let off = "left ansible_connection=ssh ansible_ssh_common_args='-o ProxyCommand=false'";
+    let off = format!("left ansible_connection=ssh {UNREACHABLE}");
     let inventory = inventory.replace("[kube_node]", &format!("[kube_node]\n{off}"));
     let restore = user.file("inventory", inventory).args("etcd restore --yes").arg(backup);
 

@@ -1,12 +1,13 @@
 //! The built-in procedures within a project that has its own variables, `ansible.cfg` and directories.
 
-use crate::support::test::Test;
+use crate::support::test::{Test, UNREACHABLE};
 
-const INVENTORY: &str = "[kube_control_plane]\ncp1\n[kube_node]\nw1\n\
-    [all:vars]\nansible_ssh_common_args='-o ProxyCommand=false'\n";
+fn inventory() -> String {
+    format!("[kube_control_plane]\ncp1\n[kube_node]\nw1\n[all:vars]\n{UNREACHABLE}\n")
+}
 
 fn project() -> Test {
-    Test::new().file("prod/hosts", INVENTORY)
+    Test::new().file("prod/hosts", inventory())
 }
 
 fn check(test: &Test) -> Test {
@@ -115,7 +116,7 @@ fn variables_of_kubespray_are_accepted_or_named() {
     let output = check(&test).run();
     assert!(output.unwrapped().contains("has no such group: maintenance_window"), "{output}");
 
-    let grouped = format!("{INVENTORY}[k8s_cluster:children]\nkube_control_plane\nkube_node\n");
+    let grouped = inventory() + "[k8s_cluster:children]\nkube_control_plane\nkube_node\n";
     check(&test.file("prod/hosts", grouped)).stderr("").run();
 }
 

@@ -1,15 +1,17 @@
 //! Tags that no task of the built-in playbooks, or of a copy of them, has.
 
 use crate::support::released::WITH_SHARED_VARIABLES;
-use crate::support::test::{Test, binary};
+use crate::support::test::{Test, UNREACHABLE, binary};
 
-/// A run that gets as far as its first connection exits with status 4.
-const HOSTS: &str =
-    "[kube_control_plane]\ncp1 ansible_ssh_common_args='-o ProxyCommand=false'\n[kube_node]\n";
 const UNKNOWN: &str = "no task has this tag";
 
+/// A run that gets as far as its first connection exits with status 4.
+fn hosts() -> String {
+    format!("[kube_control_plane]\ncp1 {UNREACHABLE}\n[kube_node]\n")
+}
+
 fn upgrade(test: &Test) -> Test {
-    test.file("hosts", HOSTS).args("upgrade --to 1.33 --yes -i hosts")
+    test.file("hosts", hosts()).args("upgrade --to 1.33 --yes -i hosts")
 }
 
 #[test]
@@ -51,7 +53,7 @@ fn tags_of_hooks_and_of_their_includes_are_known() {
 
 #[test]
 fn copies_refuse_a_tag_but_not_under_the_name_of_ansible() {
-    let test = Test::new().with_released_playbooks(WITH_SHARED_VARIABLES).file("hosts", HOSTS);
+    let test = Test::new().with_released_playbooks(WITH_SHARED_VARIABLES).file("hosts", hosts());
     std::os::unix::fs::symlink(binary(), test.path("ansible-playbook")).expect("linked");
     let arguments = "upgrade.yml -i hosts -e kube_version=1.33 --skip-tags bakup";
 

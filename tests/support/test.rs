@@ -20,6 +20,11 @@ use tempfile::TempDir;
 
 use super::run::{Output, Run};
 
+/// The variable, for a line of an inventory, with which ssh fails without a network.
+///
+/// The proxy reads ssh's greeting before it exits. If it exited at once, ssh would report one of two errors by chance.
+pub(crate) const UNREACHABLE: &str = r#"ansible_ssh_common_args='-o ProxyCommand="sed -n q"'"#;
+
 /// A function that is called before each command starts. The lab's witness sets it.
 pub(crate) static OBSERVER: OnceLock<fn(&Test) -> OnExit> = OnceLock::new();
 

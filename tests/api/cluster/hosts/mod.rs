@@ -31,7 +31,7 @@ use self::states::States;
 use self::system::System;
 use super::Cluster;
 use super::nodes::is_control_plane;
-use crate::support::test::Test;
+use crate::support::test::{Test, UNREACHABLE};
 use crate::support::versions::{minor, new, old};
 
 /// The hosts of a cluster.
@@ -209,9 +209,7 @@ impl Hosts {
             .expect("cannot change a mode");
 
         let line = |name: &String| match self.host(name).fault {
-            Some(Fault::Off) => format!(
-                "{name} ansible_connection=ssh ansible_ssh_common_args='-o ProxyCommand=false'\n"
-            ),
+            Some(Fault::Off) => format!("{name} ansible_connection=ssh {UNREACHABLE}\n"),
             _ => format!("{name} ansible_become_flags='{name} {}'\n", self.port),
         };
         let group = |of_planes: bool| -> String {
