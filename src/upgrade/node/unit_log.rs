@@ -73,23 +73,6 @@ pub(crate) fn start_error(component: &str, since: SystemTime) -> Option<String> 
     pod_error(&log, component)
 }
 
-/// Returns the last line of a unit's new process before its exit, or else the reason why containerd has no plugin for the kubelet.
-pub(crate) fn last_words(unit: &str, since: SystemTime) -> Option<String> {
-    last_words_in(&read(unit, since), unit)
-}
-
-fn last_words_in(log: &str, unit: &str) -> Option<String> {
-    // The previous process has logged its shutdown before.
-    let log = log.split_once("\nStopped ").map_or(log, |(_, later)| later);
-    let Some((before, _)) = log.split_once(&format!("{unit}.service: Main process exited")) else {
-        let is_failure =
-            |line: &&str| line.contains("failed to load plugin") && line.contains("cri");
-        return log.lines().find(is_failure).map(shorten);
-    };
-    let own = before.lines().skip(1).filter(|line| !line.starts_with("Start"));
-    own.clone().find(|line| line.starts_with("panic: ")).or(own.last()).map(shorten)
-}
-
 /// Returns the kubelet's recent errors about the mirror pods of these components, by component.
 pub(crate) fn mirror_errors<'a>(components: &[&'a str]) -> BTreeMap<&'a str, String> {
     if components.is_empty() {
@@ -127,6 +110,11 @@ fn start_of_kubelet(least: Duration) -> Option<SystemTime> {
 }
 
 fn read(unit: &str, since: SystemTime) -> String {
+    read_as(unit, since, "cat")
+}
+
+/// Returns the log of a unit in an output format of journalctl.
+pub(crate) fn read_as(unit: &str, since: SystemTime, format: &str) -> String {
     let time = since.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let since = format!("--since=@{}.{:06}", time.as_secs(), time.subsec_micros());
     let journal = Process::new("journalctl").args([
@@ -138,7 +126,7 @@ fn read(unit: &str, since: SystemTime) -> String {
         "--no-pager",
         "-q",
         "-o",
-        "cat",
+        format,
     ]);
     journal.timeout(TIMEOUT).run().map(|output| output.stdout).unwrap_or_default()
 }
@@ -200,7 +188,7 @@ fn last_error(log: &str, is_related: impl Fn(&str) -> bool) -> Option<String> {
     Some(shorten(error))
 }
 
-fn shorten(error: &str) -> String {
+pub(crate) fn shorten(error: &str) -> String {
     error.replace('\\', "").chars().take(LENGTH).collect()
 }
 

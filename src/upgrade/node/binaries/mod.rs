@@ -3,6 +3,7 @@
 //! [`Release`] downloads new binaries, [`Replacement`] installs them and restores the previous ones if the new ones do not
 //! work, and [`Service`] restarts the systemd unit.
 
+mod last_words;
 mod release;
 mod replacement;
 mod service;

@@ -10,9 +10,8 @@ use std::time::{Duration, SystemTime};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
-use super::Service;
+use super::{Service, last_words};
 use crate::layout::Root;
-use crate::unit_log;
 use kup_host::format::Format;
 use kup_host::module_utils::files::{Writing, cannot, digest_of, write_private, write_with};
 use kup_host::module_utils::mode::Mode;
@@ -91,7 +90,7 @@ impl Replacement<'_> {
         let name = self.service.name;
         self.service.context.progress.report(&format!("waiting for the new {name} to work"));
         let Err(failure) = self.start() else { return self.forget() };
-        let reason = unit_log::last_words(name, since).map(|text| format!(": {text}"));
+        let reason = last_words::read(name, since).map(|text| format!(": {text}"));
         let state = match self.undo(&record) {
             Ok(()) => format!("The previous {name} runs again"),
             Err(failure) => failure.to_string(),
