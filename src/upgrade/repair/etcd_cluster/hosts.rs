@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use indexmap::IndexMap;
+
 use super::Status;
 use super::table::table;
 use crate::actions::{Context, Error, Failure};
@@ -10,10 +12,13 @@ use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::precheck::Split;
 use kup_node::etcd_status::{Alarm, Etcd, EtcdStatus, Member, Status as Answer};
 
-/// The control plane nodes, each with its answer or the reason why it has none.
+/// The answer of each host, or the reason why it has none.
+pub(super) type Answers = IndexMap<String, Result<Answer, String>>;
+
+/// The control plane nodes, and their answers.
 #[derive(Default)]
 pub(super) struct Hosts {
-    pub all: Vec<(String, Result<Answer, String>)>,
+    pub all: Answers,
     /// Faults of the hosts whose member does not answer.
     pub diagnosis: Diagnosis,
     /// Options for suggested commands.
@@ -33,7 +38,7 @@ impl Hosts {
         let mut hosts = Self { options: context.repeated_options(), ..Self::default() };
         for (host, answer) in context.call_all(calls.collect()).await {
             context.clusters().silent_hosts.record(&host, &answer);
-            hosts.all.push((host, answer.map_err(Error::message)));
+            hosts.all.insert(host, answer.map_err(Error::message));
         }
 
         let silent =

@@ -16,7 +16,7 @@ impl Hosts {
             return Err(self.without_quorum("no member answers with a quorum", &status));
         }
 
-        let host = self.all.iter().find(|(host, _)| host == name).map(|(_, answer)| answer);
+        let host = self.all.get(name);
         let local = host.and_then(|answer| answer.as_ref().ok()?.local());
         let is_named = |member: &&Member| {
             [&member.name, &member.id].contains(&&name.to_owned())

@@ -12,7 +12,7 @@ const ADDS_WHILE_DOWN: &str = "3.6.11";
 
 impl Hosts {
     pub(super) fn replace(&self, host: &str) -> Result<Status, String> {
-        let Some((_, answer)) = self.all.iter().find(|(name, _)| name == host) else {
+        let Some(answer) = self.all.get(host) else {
             return Err(self.unknown_host(host));
         };
         let options = &self.options;
@@ -111,7 +111,7 @@ impl Hosts {
                 "{reason}\nhint: add it, or if it is gone for good: kup-play etcd remove-member {host}{options}"
             );
         }
-        match suggest(host, self.all.iter().map(|(name, _)| name.as_str())) {
+        match suggest(host, self.all.keys().map(String::as_str)) {
             Some(name) => format!("{reason}: did you mean '{name}'?"),
             None => reason.to_owned(),
         }

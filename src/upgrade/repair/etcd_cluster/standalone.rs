@@ -1,6 +1,6 @@
 //! Members that are services of hosts without a control plane.
 
-use super::hosts::{Hosts, view};
+use super::hosts::{Answers, Hosts, view};
 use crate::actions::{Context, Error};
 use crate::upgrade::cluster::diagnosis::Fault;
 use crate::upgrade::inventory::ETCD_HOSTS;
@@ -10,7 +10,7 @@ impl Hosts {
     /// Also asks the hosts of the group `etcd` that are not control plane nodes.
     pub(super) async fn ask_standalone(self, context: &Context) -> Self {
         let group = context.session.hosts.group(ETCD_HOSTS);
-        let others = group.iter().filter(|host| self.all.iter().all(|(plane, _)| plane != *host));
+        let others = group.iter().filter(|host| !self.all.contains_key(*host));
 
         let calls = others.map(|host| (host.clone(), EtcdStatus::standalone()));
         let answers = context.call_all(calls.collect()).await.into_iter();
@@ -22,23 +22,18 @@ impl Hosts {
 
     /// Adds the hosts whose service belongs to this cluster, and those that do not answer. If there are any, the control plane nodes
     /// without a member no longer count.
-    pub(super) fn with_standalone(
-        mut self,
-        group: &[String],
-        mut others: Vec<(String, Result<Answer, String>)>,
-    ) -> Self {
-        others.retain(|(_, answer)| {
-            answer.as_ref().ok().is_none_or(|answer| self.has_service(answer))
-        });
+    pub(super) fn with_standalone(mut self, group: &[String], mut others: Answers) -> Self {
+        others
+            .retain(|_, answer| answer.as_ref().ok().is_none_or(|answer| self.has_service(answer)));
         if others.is_empty() {
             return self;
         }
 
-        self.all.retain(|(host, answer)| match answer {
+        self.all.retain(|host, answer| match answer {
             Ok(answer) => answer.local().is_some(),
             Err(_) => group.contains(host),
         });
-        self.diagnosis.0.retain(|(host, _)| self.all.iter().any(|(own, _)| own == host));
+        self.diagnosis.0.retain(|(host, _)| self.all.contains_key(host));
         let silent = others.iter().filter(|(_, answer)| answer.is_err());
         self.diagnosis.0.extend(silent.map(|(host, _)| (host.clone(), Some(Fault::Unreachable))));
         self.all.extend(others);

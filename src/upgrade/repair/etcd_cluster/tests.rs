@@ -111,7 +111,7 @@ fn with_fault(fault: Fault) -> Hosts {
     let first = if fault == Fault::Empty { "blank" } else { "" };
     let mut hosts = hosts(&[first, "!cp1 *cp2 cp3", "!cp1 *cp2 cp3"]);
     if fault == Fault::Unreachable {
-        hosts.all[0].1 = Err("no route".to_owned());
+        hosts.all[0] = Err("no route".to_owned());
     }
     Hosts { diagnosis: Diagnosis(vec![("cp1".to_owned(), Some(fault))]), ..hosts }
 }
@@ -171,7 +171,7 @@ fn only_a_member_without_a_host_is_removed() {
     assert!(hosts.remove("cp2").expect_err("refused").starts_with("its host is not gone"));
     assert!(hosts.remove("cp4").expect_err("refused").ends_with("members without a host: cp1"));
 
-    drop(hosts.all.remove(0));
+    hosts.all.shift_remove("cp1");
     assert_eq!(hosts.remove("cp1").expect("a plan").name, "cp1");
     assert!(hosts.replace("cp1").expect_err("refused").ends_with("remove-member cp1 -i x"));
 }
@@ -179,7 +179,7 @@ fn only_a_member_without_a_host_is_removed() {
 /// Creates healthy members that are services, with these versions.
 fn services(versions: [&str; 3], stale_members: Option<&[&str]>) -> Hosts {
     let mut hosts = hosts(&["cp1 *cp2 cp3"; 3]);
-    for answer in hosts.all.iter_mut().filter_map(|(_, answer)| answer.as_mut().ok()) {
+    for answer in hosts.all.values_mut().filter_map(|answer| answer.as_mut().ok()) {
         answer.service = answer.member.take();
         let etcd = answer.etcd.as_mut().expect("a view");
         etcd.external = true;
@@ -223,10 +223,10 @@ fn upgrade_needs_every_member_as_a_service_that_answers() {
     assert!(refusal(&hosts(&["cp1 *cp2 cp3"; 3])).contains("set etcd_image instead"));
 
     let mut hosts = services(["3.5.16"; 3], None);
-    hosts.all[0].1 = Err("connection refused".to_owned());
+    hosts.all[0] = Err("connection refused".to_owned());
     assert!(refusal(&hosts).contains("cp1 cannot be asked"));
 
-    hosts.all.retain(|(host, _)| host != "cp1");
+    hosts.all.shift_remove("cp1");
     assert!(refusal(&hosts).contains("no host of the inventory runs member cp1"));
 }
 
@@ -242,7 +242,7 @@ fn standalone_services_count_only_if_the_api_servers_use_them() {
             }
         }
         let plane = Answer { endpoints: vec![used.to_owned()], ..Answer::default() };
-        let planes = Hosts { all: vec![("plane".to_owned(), Ok(plane))], ..Hosts::default() };
+        let planes = Hosts { all: [("plane".to_owned(), Ok(plane))].into(), ..Hosts::default() };
         planes
             .with_standalone(&[], others)
             .upgrade("3.5.26", &["plane".to_owned(), "cp3".to_owned()])

@@ -47,7 +47,7 @@ impl Hosts {
         if self.answers().any(|(_, answer)| answer.member.is_some()) {
             return Err(Refusal::StaticPods);
         }
-        let all: Vec<_> = self.all.iter().map(|(host, _)| host.clone()).collect();
+        let all: Vec<_> = self.all.keys().cloned().collect();
         let mut status = self.verify(&all).map_err(Refusal::Unhealthy)?;
         if status.members.is_empty() {
             return Err(Refusal::NoMembers);
