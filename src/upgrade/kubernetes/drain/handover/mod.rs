@@ -1,6 +1,9 @@
 //! Keeps a ready pod in each Service and StatefulSet during a drain. Its last one is evicted when another is ready: the replacement
 //! of a pod that was evicted before, or one that is started for the purpose.
 
+mod members;
+mod surge;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
@@ -14,23 +17,16 @@ use super::effects::Effects;
 use super::next_step::{self, Seen, Step};
 use super::peers::{self, Peers, Wait};
 use super::precedence::{Place, Stage};
-use super::quorum::{self, Majority};
-use super::release;
-use super::replacement::{self, Case, Obstacle};
-use super::stateful_set::{Member, StatefulSet, Verdict};
+use super::quorum::Majority;
+use super::stateful_set::{Member, StatefulSet};
 use super::successor::{self, Cause, Failure, PAUSE, Replacement};
 use super::survivors::Survivor;
 use super::turns::{Turns, lock};
 use crate::api::unless_hidden;
-use crate::objects::Owner;
-use crate::objects::owners::Controllers;
-use crate::objects::workload::Workload;
-use crate::poll::Poll;
 use crate::recreation::Accepted;
 use crate::service::{Service, Services};
 use crate::{Api, ApiError, Pod, Query, placement, volume};
 use kup_host::deadline;
-use kup_host::version::Version;
 
 /// Time for which the eviction of a released pod can be refused although its replacement is ready.
 const REFUSED: Duration = Duration::from_secs(30);
@@ -337,110 +333,12 @@ impl Handover<'_> {
         None
     }
 
-    /// Returns whether it is a known primary, and would fail over to a member that is drained too.
-    fn is_primary(&self) -> bool {
-        let Some(Member { set, .. }) = &self.member else { return false };
-        let services = &self.all.services;
-        let leads_quorum = || {
-            let ready: Vec<_> = set.members.iter().filter(|member| member.is_available()).collect();
-            quorum::primary(services, &ready)
-                .is_some_and(|pod| pod.metadata.uid == self.pod.metadata.uid)
-        };
-
-        let is_known =
-            !services.addressing(self.pod).is_empty() || self.majority.is_some() && leads_quorum();
-        is_known && set.drained_members > 1 && !set.is_confined
-    }
-
     /// Lets the evictions of earlier stages go first.
     async fn wait_for_stage(&self, stage: Stage) {
         self.place.move_to(stage);
         self.note(Some(PodStatus::Deferred));
         let earlier = self.all.settings.turns.precedence.wait_for(stage);
         let _ = tokio::time::timeout(self.all.time_left(), earlier).await;
-    }
-
-    /// Takes the pod's turn at a moment in which its StatefulSet, if it has one, can do without it.
-    async fn turn_among_members(
-        &mut self,
-        services: &[&Service],
-    ) -> Result<Result<Locks, Survivor>, ApiError> {
-        let Handovers { api, settings, began, .. } = self.all;
-        self.without_peer = None;
-        loop {
-            let set = self.member.as_ref().map(|member| member.set);
-            let locks = settings.turns.take(services, set).await;
-            if let Some(status) = self.wait_for_majority().await? {
-                self.note(Some(PodStatus::Needed(status)));
-                self.pause(locks).await;
-                continue;
-            }
-
-            let Some(member) = &mut self.member else { return Ok(Ok(locks)) };
-            let workload = member.set.name.clone();
-            let had_peers = settings.turns.has_seen_peers(member.set);
-
-            match member
-                .judge(api, had_peers, began.elapsed(), self.all.allowance(self.pod))
-                .await?
-            {
-                Verdict::Evict => {}
-                Verdict::Wait(status) => {
-                    self.note(Some(PodStatus::Needed(status)));
-                    self.pause(locks).await;
-                    continue;
-                }
-                Verdict::Alone(mut failure) => {
-                    self.excuse_crash(&mut failure).await?;
-                    if failure.is_lasting() && !settings.accepted.has(&workload) {
-                        let reason = format!("the replacement of its peer {}", failure.reason);
-                        return Ok(Err(Survivor {
-                            pod: self.pod.name(),
-                            workload,
-                            reason,
-                            has_data: true,
-                        }));
-                    }
-                    self.without_peer = Some(failure);
-                }
-            }
-            if !self.pod.is_available() {
-                self.note(None);
-            }
-            return Ok(Ok(locks));
-        }
-    }
-
-    /// Returns the status of the pod, if it has to wait for the sake of a majority.
-    async fn wait_for_majority(&mut self) -> Result<Option<String>, ApiError> {
-        let all = self.all;
-        let (Some(majority), Some(member)) = (&mut self.majority, &self.member) else {
-            return Ok(None);
-        };
-        let time = quorum::Time {
-            allowance: all.allowance(self.pod),
-            elapsed: all.began.elapsed(),
-            is_up: all.time_left().is_zero(),
-        };
-
-        let awaited = all.settings.turns.awaited(member.set);
-        self.minority = None;
-        match majority.judge(all.api, awaited, time).await? {
-            quorum::Verdict::Evict => {}
-            quorum::Verdict::Wait(status) => return Ok(Some(status)),
-            quorum::Verdict::Minority(sentence) => self.minority = Some(sentence),
-        }
-        Ok(None)
-    }
-
-    /// Returns whether the members of its StatefulSet cannot leave their nodes.
-    fn is_confined(&self) -> bool {
-        self.member.as_ref().is_some_and(|member| member.set.is_confined)
-    }
-
-    /// Returns whether its peers do not return before the uncordon, so that each wait adds writes that only this pod has.
-    fn goes_with_members(&self) -> bool {
-        self.is_confined() || self.without_peer.is_some()
     }
 
     /// Returns whether the pod keeps waiting for another pod of a Service.
@@ -566,94 +464,5 @@ impl Handover<'_> {
             self.min_ready = Some(successor::min_ready(self.all.api, self.pod).await?);
         }
         Ok(Some(seconds) >= self.min_ready)
-    }
-
-    /// Starts the replacement, and waits until it is ready.
-    async fn replace(&self, services: &[&Service]) -> Result<Replacement, ApiError> {
-        let released = async {
-            let deployment = match self.replaceable(services).await? {
-                Ok(found) => found,
-                Err(obstacle) => return Ok(Err(obstacle)),
-            };
-            self.note(Some(PodStatus::Needed(WAITS.to_owned())));
-            self.release(deployment).await.map(Ok)
-        };
-        match released.await {
-            Ok(Ok(())) => {}
-            Ok(Err(obstacle)) => return Ok(Replacement::Impossible(obstacle)),
-            // A policy can forbid changes of pods.
-            Err(error) if matches!(error.code(), Some(400..500)) || error.is_of_webhook() => {
-                return Ok(Replacement::NotReleased(error));
-            }
-            Err(error) => return Err(error),
-        }
-
-        let has_claims = self.pod.claims().next().is_some();
-        let note =
-            |allowance: &Allowance| self.note(Some(PodStatus::Needed(allowance.explain(WAITS))));
-        match successor::wait(
-            self.all.api,
-            self.pod,
-            self.all.allowance(self.pod),
-            has_claims,
-            note,
-        )
-        .await?
-        {
-            Ok(()) => Ok(Replacement::Ready(Instant::now())),
-            Err(failure) => self.restore().await.map(|()| Replacement::Failed(failure)),
-        }
-    }
-
-    /// Releases the pod from its ReplicaSet. Waits for a webhook that does not answer, which this drain may have evicted.
-    async fn release(&self, deployment: Owner) -> Result<(), ApiError> {
-        let Settings { timeout, turns, .. } = self.all.settings;
-        let poll = Poll::new(*timeout, PAUSE);
-        loop {
-            let under_way = turns.begin_release().await;
-            let api = self.all.api.clone().with_end(poll.end());
-            let (pod, deployment) = (self.pod.clone(), deployment.clone());
-            // If the release were cancelled with the drain, it could take effect after the cleanup.
-            let release = tokio::spawn(async move {
-                let _under_way = under_way;
-                release::release(&api, &pod, &deployment).await
-            });
-
-            match release.await.map_err(|error| ApiError::Other(error.to_string()))? {
-                Err(error) if error.is_of_webhook() && !poll.has_expired() => poll.pause().await,
-                result => return result,
-            }
-        }
-    }
-
-    /// Returns the pod to its ReplicaSet. If a webhook does not answer, its eviction or the cleanup of the drain ends the release.
-    async fn restore(&self) -> Result<(), ApiError> {
-        let restored = release::restore(self.all.api, self.pod).await;
-        restored.or_else(|error| if error.is_of_webhook() { Ok(()) } else { Err(error) })
-    }
-
-    /// Returns the pod's Deployment, unless something forbids a replacement.
-    async fn replaceable(
-        &self,
-        services: &[&Service],
-    ) -> Result<Result<Owner, Obstacle>, ApiError> {
-        if !self.all.settings.replaces {
-            return Ok(Err(Obstacle::SwitchedOff));
-        }
-        let (api, namespace) = (self.all.api, Some(self.pod.metadata.namespace.as_str()));
-        let controllers = Controllers::read_for(api, self.pod).await?;
-        let version = Version::parse(&api.server_version().await?);
-        let case = Case {
-            pod: self.pod,
-            deployment: controllers.deployment_of(self.pod),
-            services,
-            budgets: &self.budgets(),
-            has_hash_policy: !replacement::hash_policies(api, namespace).await?.is_empty(),
-            minor: version.map_or(u32::MAX, |version| version.minor),
-        };
-        Ok(case.obstacle().map_or_else(
-            || case.deployment.map(Workload::as_owner).ok_or(Obstacle::NoDeployment),
-            Err,
-        ))
     }
 }
