@@ -139,7 +139,7 @@ impl File {
         make(&temporary)
             .and_then(|()| fs::rename(&temporary, &*self.path))
             .map_err(|error| cannot("create link", &self.path, &error))?;
-        // If both names are those of one file, renaming does nothing.
+        // Renaming does nothing if both paths are hard links to the same file.
         let _ = fs::remove_file(&temporary);
         Ok(())
     }
