@@ -102,6 +102,7 @@ impl Writer {
         let lost: Vec<_> =
             writes.iter().filter(|(key, number)| found.get(*key) < Some(number)).collect();
         println!("{} of {} objects lack an acknowledged write", lost.len(), writes.len());
-        assert!(lost.is_empty() && writes.len() > 18, "{lost:?} of {writes:?}");
+        assert!(lost.is_empty(), "{lost:?} of {writes:?}");
+        assert!(writes.len() >= KINDS.split(',').count(), "too few writes: {writes:?}");
     }
 }
