@@ -13,6 +13,8 @@ use kup_host::module_utils::http::{self, Request};
 const PORT: u16 = 6443;
 /// Time for an answer. Without etcd, an API server does not answer.
 const TIMEOUT: Duration = Duration::from_secs(2);
+/// Number of requests that have to fail before a server counts as down.
+const ATTEMPTS: usize = 3;
 /// Time for a new API server to be ready.
 pub(super) const TIME_TO_START: Duration = Duration::from_secs(120);
 
@@ -53,9 +55,11 @@ impl Probe {
         self.unreadiness().is_none()
     }
 
-    /// Returns whether the API server gives no answer, or reports a failure. One that works can refuse the probe's certificate.
+    /// Returns whether the API server gives no answer or reports a failure, several times in a row. One that works can be slow
+    /// once, or refuse the probe's certificate.
     pub(super) fn is_failing(&self) -> bool {
-        http::fetch(&self.request, &Context::default()).status.is_none_or(|status| status >= 500)
+        let status = || http::fetch(&self.request, &Context::default()).status;
+        (0..ATTEMPTS).all(|_| !matches!(status(), Some(200..500)))
     }
 
     pub(super) fn unreadiness(&self) -> Option<String> {
@@ -72,7 +76,7 @@ impl Probe {
     pub(super) fn finds_server_at(self, server: &str) -> bool {
         let other = self.at(server);
         let began = Instant::now();
-        (0..3).take_while(|_| began.elapsed() < 2 * TIMEOUT).any(|_| other.is_ready())
+        (0..ATTEMPTS).take_while(|_| began.elapsed() < 2 * TIMEOUT).any(|_| other.is_ready())
     }
 }
 
@@ -93,7 +97,43 @@ pub(super) fn refusal(request: &Request) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::io::{BufRead, BufReader, Write};
+    use std::net::TcpListener;
+    use std::thread;
+
     use super::*;
+    use crate::testing::ClosedPort;
+
+    fn probe(port: u16) -> Probe {
+        Probe::new(|_| None).at(&format!("http://127.0.0.1:{port}"))
+    }
+
+    /// Returns the probe for a server that answers with these statuses in turn.
+    fn probe_of_server(statuses: &'static [u16]) -> Probe {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("bind a port");
+        let port = listener.local_addr().expect("an address").port();
+        thread::spawn(move || {
+            for (status, client) in statuses.iter().zip(listener.incoming().flatten()) {
+                let mut request = BufReader::new(&client).lines().map_while(Result::ok);
+                request.find(String::is_empty);
+                let _ = write!(&client, "HTTP/1.1 {status} Any\r\nConnection: close\r\n\r\n");
+            }
+        });
+        probe(port)
+    }
+
+    #[test]
+    fn server_fails_when_it_is_gone_or_keeps_reporting_errors() {
+        let port = ClosedPort::new();
+        assert!(probe(port.number()).is_failing());
+        assert!(probe_of_server(&[500, 503, 500]).is_failing());
+    }
+
+    #[test]
+    fn server_works_after_one_error_or_when_it_refuses_the_probe() {
+        assert!(!probe_of_server(&[500, 200]).is_failing());
+        assert!(!probe_of_server(&[401]).is_failing());
+    }
 
     #[test]
     fn probe_asks_the_address_on_which_the_server_listens() {
