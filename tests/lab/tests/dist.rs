@@ -106,7 +106,7 @@ fn cargo_install_upgrades_a_cluster() {
 }
 
 #[test]
-fn packages_do_not_depend_on_the_umask() {
+fn packages_do_not_depend_on_the_umask_or_the_checkout() {
     let test = Test::new();
     let script = "umask 077; ssh-keygen -q -t ed25519 -N '' -f key; echo \"kup-play $(cat key.pub)\" >signers
         SIGN_KEY=$PWD/key $PROJECT/packaging/build $PROJECT/target/programs . >&2
@@ -115,6 +115,8 @@ fn packages_do_not_depend_on_the_umask() {
     let first = shell(&test.directory(), "cat $DIST/SHA256SUMS");
     assert_eq!(shell(&test.directory(), script), first);
     assert_eq!(first.lines().count(), 12, "{first}");
+    let materials = test.read(&format!("kup-play-{VERSION}.cdx.json"));
+    assert!(materials.contains("path+file://./src/runner#") && !materials.contains("file:///"));
 }
 
 #[test]
