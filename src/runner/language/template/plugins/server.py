@@ -56,7 +56,12 @@ def forward_warnings():
 def unsafe(value):
     """Keeps Ansible from rendering a value again: it may come from a host. From 2.19 on, that needs no mark."""
     marks = sys.modules.get("ansible.utils.unsafe_proxy")
-    return marks.wrap_var(value) if marks and "ansible._internal" not in sys.modules else value
+    if not marks:
+        return value
+    from ansible.release import __version__
+
+    release = tuple(int(part) for part in __version__.split(".")[:2])
+    return marks.wrap_var(value) if release < (2, 19) else value
 
 
 class Variables(collections.abc.Mapping):
