@@ -214,3 +214,41 @@ fn own_filter_overrides_built_in_one_if_python_is_first() {
     let printed = test.env("KUP_PLAY_PYTHON_PLUGINS", "first").compare_with_ansible("site.yml");
     assert!(printed.contains("<A> b <c> <d>"), "{printed}");
 }
+
+/// Creates a play with these tasks, and a lookup that returns this expression.
+fn play_with_lookup(tasks: &str, expression: &str) -> Test {
+    let lookup = format!(
+        "import yaml
+from ansible.plugins.lookup import LookupBase
+class LookupModule(LookupBase):
+    def run(self, terms, variables, **options):
+        return {expression}
+"
+    );
+    play(tasks, "").file("lookup_plugins/own.py", lookup)
+}
+
+#[test]
+fn output_of_host_is_not_rendered_by_lookup() {
+    let tasks = "    - command: printf '%s{ 1 + 1 }%s' { }
+      register: printed
+    - debug: msg=\"{{ lookup('own', printed.stdout, more=printed.stdout) }}\"\n";
+    let rendered = "self._templar.template([*terms, options['more'], '{{ printed.stdout }}'])";
+    let printed = play_with_lookup(tasks, rendered).compare_with_ansible("");
+    assert!(printed.contains("{{ 1 + 1 }},{{ 1 + 1 }},{{ 1 + 1 }}"), "{printed}");
+}
+
+#[test]
+fn lookup_passes_its_terms_to_other_libraries() {
+    let tasks = "    - debug: msg=\"{{ lookup('own', 'w1') }}\"\n";
+    let printed = play_with_lookup(tasks, "[yaml.safe_dump(list(terms))]").compare_with_ansible("");
+    assert!(printed.contains("- w1"), "{printed}");
+}
+
+#[test]
+fn template_in_quoted_term_of_lookup_is_rendered_as_in_2_18() {
+    let tasks = "    - debug: msg=\"{{ lookup('own', '{{ 2 + 3 }}th') }}\"\n";
+    let printed = play_with_lookup(tasks, "self._templar.template(terms)")
+        .compare_with_ansible("-e ansible_compat=2.18");
+    assert!(printed.contains("\"5th\""), "{printed}");
+}

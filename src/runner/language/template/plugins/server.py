@@ -10,6 +10,7 @@ import io
 import json
 import os
 import queue
+import re
 import signal
 import sys
 import threading
@@ -62,6 +63,11 @@ def unsafe(value):
 
     release = tuple(int(part) for part in __version__.split(".")[:2])
     return marks.wrap_var(value) if release < (2, 19) else value
+
+
+def unsafe_if_template(value):
+    """Leaves other values as they are written in a playbook: libraries such as PyYAML refuse marked strings."""
+    return unsafe(value) if re.search(r"\{[{%#]|#jinja2:", json.dumps(value)) else value
 
 
 class Variables(collections.abc.Mapping):
@@ -209,7 +215,9 @@ def lookup(request):
     # The client of Kubernetes would send the credentials of the previous lookup to this one's server.
     if client := sys.modules.get("kubernetes.client"):
         client.Configuration.set_default(None)
-    return list(plugin.run(request["arguments"], variables=variables, **request["options"]))
+    terms = [unsafe_if_template(term) for term in request["arguments"]]
+    options = {name: unsafe_if_template(value) for name, value in request["options"].items()}
+    return list(plugin.run(terms, variables=variables, **options))
 
 
 def module(request):
