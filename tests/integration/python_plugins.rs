@@ -239,6 +239,19 @@ fn output_of_host_is_not_rendered_by_lookup() {
 }
 
 #[test]
+fn output_of_host_is_not_rendered_by_filter() {
+    let tasks = "    - command: printf '%s{ 1 + 1 }%s' { }
+      register: printed
+    - debug: msg=\"{{ printed.stdout | own(more=printed.stdout) }}\"\n";
+    let filter = "from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
+def own(text, more):
+    return ','.join(Templar(loader=DataLoader()).template([text, more]))\n";
+    let printed = play(tasks, filter).compare_with_ansible("");
+    assert!(printed.contains("{{ 1 + 1 }},{{ 1 + 1 }}"), "{printed}");
+}
+
+#[test]
 fn lookup_passes_its_terms_to_other_libraries() {
     let tasks = "    - debug: msg=\"{{ lookup('own', 'w1') }}\"\n";
     let printed = play_with_lookup(tasks, "[yaml.safe_dump(list(terms))]").compare_with_ansible("");

@@ -65,9 +65,17 @@ def unsafe(value):
     return marks.wrap_var(value) if release < (2, 19) else value
 
 
-def unsafe_if_template(value):
-    """Leaves other values as they are written in a playbook: libraries such as PyYAML refuse marked strings."""
-    return unsafe(value) if re.search(r"\{[{%#]|#jinja2:", json.dumps(value)) else value
+def arguments_of(request):
+    """Returns the arguments and options of a filter, test or lookup.
+
+    Only those that look like a template are marked, because libraries such as PyYAML refuse marked strings.
+    """
+
+    def marked(value):
+        return unsafe(value) if re.search(r"\{[{%#]|#jinja2:", json.dumps(value)) else value
+
+    options = {name: marked(value) for name, value in request["options"].items()}
+    return [marked(value) for value in request["arguments"]], options
 
 
 class Variables(collections.abc.Mapping):
@@ -193,7 +201,8 @@ def call(request):
     """Calls a filter or test."""
     function, path = find(request["kind"], request["name"], request["directories"])
     write({"file": path})
-    return with_jinja(function)(*request["arguments"], **request["options"])
+    arguments, options = arguments_of(request)
+    return with_jinja(function)(*arguments, **options)
 
 
 def lookup(request):
@@ -215,8 +224,7 @@ def lookup(request):
     # The client of Kubernetes would send the credentials of the previous lookup to this one's server.
     if client := sys.modules.get("kubernetes.client"):
         client.Configuration.set_default(None)
-    terms = [unsafe_if_template(term) for term in request["arguments"]]
-    options = {name: unsafe_if_template(value) for name, value in request["options"].items()}
+    terms, options = arguments_of(request)
     return list(plugin.run(terms, variables=variables, **options))
 
 
