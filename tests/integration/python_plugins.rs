@@ -259,9 +259,8 @@ fn lookup_passes_its_terms_to_other_libraries() {
 }
 
 #[test]
-fn template_in_quoted_term_of_lookup_is_rendered_as_in_2_18() {
+fn template_in_quoted_term_of_lookup_is_rendered() {
     let tasks = "    - debug: msg=\"{{ lookup('own', '{{ 2 + 3 }}th') }}\"\n";
-    let printed = play_with_lookup(tasks, "self._templar.template(terms)")
-        .compare_with_ansible("-e ansible_compat=2.18");
+    let printed = play_with_lookup(tasks, "self._templar.template(terms)").compare_with_ansible("");
     assert!(printed.contains("\"5th\""), "{printed}");
 }

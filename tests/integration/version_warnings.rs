@@ -46,7 +46,8 @@ fn difference_is_named_once_with_its_place() {
         "{file: {path: '{{ inventory_hostname }}', state: touch, mode: '{{ own | default(644) }}'}}",
         "{command: 'true', environment: {PROXY: '{{ options.proxy }}'}}",
         "{set_fact: {path: \"{{ own | default('{{ base }}/a') }}\"}}",
-        "{debug: {msg: \"{{ lookup('list', '{{ base }}') }}\"}}",
+        "{debug: {msg: \"{{ lookup('list', '{{ base }}/' ~ count) }}\"}}",
+        "{debug: {msg: \"{{ lookup('first_found', files=['{{ base }}/none'], skip=true) }}\"}}",
         "{ping: , loop: [\"{{ '{{ base }}' }}\"]}",
     ] {
         let test = play(task);
@@ -71,8 +72,19 @@ fn equal_results_cause_no_warning() {
         "{file: {path: '{{ inventory_hostname }}', state: touch, mode: '{{ bits }}'}, vars: {bits: 0644}}",
         "{set_fact: {format: \"{{ '{{ .Id }}' }}\"}}",
         "{debug: {msg: \"{{ '{{ base }}' }}\"}}",
+        "{debug: {msg: \"{{ lookup('list', '{{ base }}') }}\"}}",
     ] {
         play(task).stderr("").run();
+    }
+}
+
+#[test]
+fn whole_quoted_term_of_lookup_is_rendered_in_every_version() {
+    let terms = "'{{ base }}/a', [own | default('{{ base }}/b')], '{{ .Id }}'";
+    let test = play(&format!("debug: {{msg: \"{{{{ query('items', {terms}) | join(' ') }}}}\"}}"));
+    for version in ["auto", "2.18", "2.19"] {
+        let test = test.env("KUP_PLAY_ANSIBLE_COMPAT", version);
+        test.stdout_contains("/opt/a /opt/b {{ .Id }}").stderr("").run();
     }
 }
 

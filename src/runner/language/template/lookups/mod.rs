@@ -21,6 +21,7 @@ use super::context::Context;
 use super::python::call::Call;
 use super::syntax::rewrite::{Role, short_name};
 use super::versions::comparison::refuse_trial;
+use super::versions::nested::Passed;
 use super::{TemplateError, Value, python};
 use crate::source::suggest;
 
@@ -192,11 +193,12 @@ fn found(call: &mut Call, list: bool) -> Result<Value, TemplateError> {
     let on_error = take("errors").map_or_else(|| "strict".to_owned(), |mode| python::text(&mode));
     let terms = std::mem::take(&mut call.rest);
     let context = call.context()?;
-    let render = |term: Value| context.templar.render_term(term, &context);
-    let terms = terms.into_iter().map(render).collect::<Result<_, _>>()?;
+    let render = |argument, passed| context.templar.render_argument(argument, passed, &context);
+    let terms = terms.into_iter().map(|term| render(term, Passed::AsTerm));
+    let terms = terms.collect::<Result<_, _>>()?;
     // Only this lookup renders its options too.
     for (_, value) in options.iter_mut().filter(|_| short_name(&name) == "first_found") {
-        *value = render(value.clone())?;
+        *value = render(value.clone(), Passed::AsOption)?;
     }
     let found = match run(&name, &context, terms, options) {
         Ok(found) => found,

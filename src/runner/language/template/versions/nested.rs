@@ -1,9 +1,9 @@
 //! Templates in the results of templates, such as `"{{ path | default('{{ home }}/bin') }}"`.
 //!
 //! ansible-core 2.18 renders them in the arguments of lookups, in variables from `set_fact`, in the items of `loop` and in
-//! `environment`. A result can contain what a host has sent, which must never run as a template. So a string is rendered only if
-//! each of its tags stands in a quoted string that the user has written, or is the name of a variable and made only of the user's
-//! variables.
+//! `environment`; later versions only in a whole quoted string that is a term of a lookup. A result can contain what a host has
+//! sent, which must never run as a template. So a string is rendered only if each of its tags stands in a quoted string that the
+//! user has written, or is the name of a variable and made only of the user's variables.
 
 use std::collections::HashSet;
 use std::convert::Infallible;
@@ -24,6 +24,13 @@ const DIFFERENCE: &str = "renders the template inside this quoted string";
 
 /// Function that replaces a string with tags, which was written at this place.
 type Replace<'a, E> = &'a mut dyn FnMut(&str, &Span) -> Result<Value, E>;
+
+/// The way in which an argument is passed to a lookup.
+#[derive(Clone, Copy, PartialEq)]
+pub(in crate::template) enum Passed {
+    AsTerm,
+    AsOption,
+}
 
 impl Templar {
     /// Renders the templates in the value of a node once more.
@@ -138,18 +145,19 @@ impl Templar {
     }
 
     /// Renders the templates in an argument of a lookup once more.
-    pub(in crate::template) fn render_term(
+    pub(in crate::template) fn render_argument(
         &self,
-        term: Value,
+        argument: Value,
+        passed: Passed,
         context: &Arc<Context>,
     ) -> Result<Value, TemplateError> {
         let written = context.written();
-        if written.is_empty() || self.version() == Version::V2_19 {
-            return Ok(term);
+        if written.is_empty() {
+            return Ok(argument);
         }
         let written: Vec<_> = written.iter().map(|it| (quoted(&it.text, it.mode), it)).collect();
         let all: Vec<_> = written.iter().flat_map(|(strings, _)| strings.clone()).collect();
-        map_templates(term, &mut |text| {
+        map_templates(argument, &mut |text| {
             if !has_only(text, |tag| is_in(tag, &all)) {
                 return Ok(Value::from(text));
             }
@@ -159,10 +167,13 @@ impl Templar {
             if span.is_some_and(|span| !self.is_valid(text, span)) {
                 return Ok(Value::from(text));
             }
-            if self.version() == Version::V2_18 {
+            let is_whole_term = passed == Passed::AsTerm && is_one_of(text, &all);
+            if is_whole_term || self.version() == Version::V2_18 {
                 return context.nested(text, span);
             }
-            self.warn_about_version(DIFFERENCE, span);
+            if self.version() != Version::V2_19 {
+                self.warn_about_version(DIFFERENCE, span);
+            }
             Ok(Value::from(text))
         })
     }
@@ -193,6 +204,15 @@ fn has_only(text: &str, is_allowed: impl Fn(&str) -> bool) -> bool {
 
 fn is_in(tag: &str, strings: &[String]) -> bool {
     strings.iter().any(|string| string.contains(tag))
+}
+
+/// Returns whether a text is all that stands between the quotes of one of the strings.
+fn is_one_of(text: &str, strings: &[String]) -> bool {
+    let quotes = ['\'', '"'];
+    strings
+        .iter()
+        .filter_map(|it| it.strip_prefix(quotes)?.strip_suffix(quotes))
+        .any(|it| it == text)
 }
 
 /// Returns whether a tag prints a variable or an attribute of one.
