@@ -17,8 +17,9 @@ fn only_node_is_upgraded_and_restored_with_the_advised_options() {
     let upgrade = lab.kup(&format!("upgrade --yes --to {}", minor(new())));
 
     let refused = upgrade.code(2).run().unwrapped();
-    let (_, advice) = refused.split_once("to accept that, add ").expect("an advice");
-    let options: Vec<_> = advice.split(' ').take(4).collect();
+    let advice = refused.split_once("to accept the downtime, add:");
+    let (_, advice) = advice.unwrap_or_else(|| panic!("no advice in {refused}"));
+    let options: Vec<_> = advice.split_whitespace().take(2).collect();
     let options = options.join(" ");
     let upgraded = upgrade.args(&options).run();
 
