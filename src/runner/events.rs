@@ -143,6 +143,10 @@ pub enum Event {
     Warning {
         text: String,
     },
+    /// A warning about a host that did not answer. It is of no use if the run ends for that reason before any change.
+    WarningIfContinued {
+        text: String,
+    },
     /// An error that stops the run and is not the failure of a task.
     Error {
         text: String,
@@ -184,6 +188,7 @@ impl Event {
             | Self::Question { text }
             | Self::Meta { text }
             | Self::Warning { text }
+            | Self::WarningIfContinued { text }
             | Self::Error { text } => {
                 hide_in_text(text);
             }

@@ -54,6 +54,59 @@ fn own_tasks_are_visible_when_they_fail_or_print() {
     assert!(chosen.contains("cp1 | FAILED! =>"), "{chosen}");
 }
 
+/// A cluster whose hosts refuse connections.
+fn without_ssh() -> Test {
+    let hosts = "[kube_control_plane]\ncp1\ncp2\ncp3\n[kube_node]\nw1\nw2\n";
+    Test::new()
+        .file("hosts", format!("{hosts}[all:vars]\nansible_host=127.0.0.1\nansible_port=1\n"))
+}
+
+/// Runs these tasks on cp1 of that cluster, as a copy of `verify.yml`.
+fn own_tasks_without_ssh(tasks: &str) -> Test {
+    let test = without_ssh();
+    test.args("init .").run();
+    let own = format!("- {{name: Prepare, hosts: cp1, gather_facts: false, tasks: [{tasks}]}}\n");
+    let playbook = own + test.read("verify.yml").trim_start_matches("---");
+    test.file("verify.yml", playbook).args("verify -i hosts").code(4)
+}
+
+#[test]
+fn procedure_is_as_brief_as_the_precheck_when_ssh_is_down() {
+    let test = without_ssh();
+    let precheck = test.args("precheck -i hosts").code(4).run();
+
+    for command in ["upgrade --to minor", "rollback", "backup", "maintenance", "renew-certificates"]
+    {
+        let output = test.args(&format!("{command} -i hosts")).code(4).stdout("").run();
+
+        let lines: Vec<_> = output.stderr.lines().collect();
+        assert!(lines.len() <= precheck.stderr.lines().count(), "{output}\n{precheck}");
+        assert!(lines[0].starts_with("ERROR! ") && lines[0].contains("cp1"), "{output}");
+        assert!(lines[0].contains("Failed to connect"), "{output}");
+        assert!(lines[lines.len() - 1].starts_with("Nothing was changed"), "{output}");
+        test.args("report").stdout_contains("Failed to connect").stdout_contains(" failed").run();
+    }
+}
+
+#[test]
+fn check_names_the_cause_once_when_ssh_is_down() {
+    let output = without_ssh().args("upgrade --to minor --check -i hosts").code(4).run();
+
+    assert_eq!(output.unwrapped().matches("Failed to connect").count(), 1, "{output}");
+    assert!(output.stderr.starts_with("ERROR! cp1, cp2, cp3, w1, w2: "), "{output}");
+}
+
+#[test]
+fn run_warns_when_it_continues_without_the_lock() {
+    let change = "{command: 'true', delegate_to: localhost, connection: local}";
+    let test = own_tasks_without_ssh(&format!("{{lock_cluster: {{}}}}, {change}, {{ping: {{}}}}"));
+
+    let output = test.run();
+
+    assert!(output.stderr.contains("[WARNING]: cannot lock the cluster"), "{output}");
+    assert!(output.stderr.contains("The verification of cluster"), "{output}");
+}
+
 #[test]
 fn unconfirmed_run_leaves_no_journal() {
     let confirm = Path::new(env!("CARGO_MANIFEST_DIR")).join("playbooks/tasks/confirm.yml");

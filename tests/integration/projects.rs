@@ -19,16 +19,16 @@ fn ansible_cfg_does_not_change_a_command() {
     let configuration = "[defaults]\nstrategy = mitogen_linear\nno_log = true\nverbosity = 1\nfact_caching = redis\n\
         stdout_callback = community.general.unixy\ncallbacks_enabled = profile_tasks\nretry_files_enabled = true\n\
         [tags]\nrun = packages\n";
-    let upgrade =
-        project().file("ansible.cfg", configuration).args("upgrade --to 1.33 -i prod/hosts --yes");
+    // A refused connection is not tried again, so the run ends before it prints any progress.
+    let hosts = inventory().replace(UNREACHABLE, "ansible_host=127.0.0.1\nansible_port=1");
+    let upgrade = Test::new()
+        .file("prod/hosts", hosts)
+        .file("ansible.cfg", configuration)
+        .args("upgrade --to 1.33 -i prod/hosts --yes");
 
     let output = upgrade.code(4).run();
-    assert!(
-        output.contains("Lock the cluster") && output.contains("Failed to connect"),
-        "{output}"
-    );
     assert_eq!(output.unwrapped().matches("Failed to connect").count(), 1, "{output}");
-    assert!(output.unwrapped().contains("failed cp1: Failed to connect"), "{output}");
+    assert!(output.stderr.starts_with("ERROR! cp1: Failed to connect"), "{output}");
     for text in ["TASK [", "censored", "has been hidden", "unixy", "=====", "Find the nodes"] {
         assert!(!output.contains(text), "{text}: {output}");
     }

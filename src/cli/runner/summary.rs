@@ -18,7 +18,11 @@ pub(crate) fn print(id: &str, is_command: bool) {
             // The output has already said so.
             return Ok(String::new());
         }
-        Ok(if is_command || report.is_about_cluster() { report.summary() } else { String::new() })
+        Ok(if is_command || report.is_about_cluster() {
+            report.closing_lines()
+        } else {
+            String::new()
+        })
     };
     // The run itself does not depend on its summary.
     if let Ok(text) = summary()

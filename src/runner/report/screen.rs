@@ -124,7 +124,7 @@ impl Screen {
     /// Handles events that every reporter prints in the same way; returns true for such an event.
     pub fn notice(&self, event: &Event) -> bool {
         match event {
-            Event::Warning { text } => self.warning(text),
+            Event::Warning { text } | Event::WarningIfContinued { text } => self.warning(text),
             Event::Asked { text } => self.out(text),
             Event::Error { text } => self.err(Colour::Error, &format!("ERROR! {text}")),
             Event::Interrupted => self.err(Colour::Error, "[ERROR]: User interrupted execution"),

@@ -11,6 +11,7 @@ mod page;
 mod plan;
 mod run;
 mod task_result;
+mod unreachable;
 
 pub(crate) use earlier::milestones;
 pub(crate) use log::failure_in_log;

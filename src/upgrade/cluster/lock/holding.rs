@@ -11,6 +11,7 @@ use tokio::time::timeout;
 use super::file::LockFile;
 use super::{BreakLock, Guard, Refusal};
 use crate::actions::{Context, Error};
+use crate::events::Event;
 use crate::journal::{self, Journal, State, Store, Summary};
 use crate::kubernetes::lease::{
     self, Acquisition, CLUSTER_LOCK, Heartbeat, Holder, Observer, Renewed,
@@ -204,8 +205,10 @@ async fn try_acquire(
             Err(Error::Unreachable(cause))
                 if context.clusters().setup.procedure.is_some() && why_not == [cause.as_str()] =>
             {
-                why_not = vec!["the control plane node is unreachable".to_owned()];
-                None
+                let text = "cannot lock the cluster: the control plane node is unreachable";
+                guard.record_note(text);
+                context.session.events.emit(Event::WarningIfContinued { text: text.to_owned() });
+                return Ok(None);
             }
             Err(error) => {
                 why_not.push(error.message());

@@ -265,15 +265,15 @@ impl Guard {
     }
 
     pub(super) fn note(&self, events: &Events, text: String) {
-        if let Some(journal) = &self.run.journal {
-            journal.put(&Record::Note {
-                at: journal::now(),
-                text: text.clone(),
-                failure: None,
-                data: None,
-            });
-        }
+        self.record_note(&text);
         events.emit(Event::Warning { text });
+    }
+
+    fn record_note(&self, text: &str) {
+        if let Some(journal) = &self.run.journal {
+            let text = text.to_owned();
+            journal.put(&Record::Note { at: journal::now(), text, failure: None, data: None });
+        }
     }
 
     fn identity(&self) -> String {

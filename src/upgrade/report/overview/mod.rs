@@ -19,6 +19,7 @@ use super::plan::table::{Extent, table};
 use super::run::RETURNED;
 use super::run::{playbook_name, replaced_kubelet};
 use super::task_result::TaskResult;
+use super::unreachable::ERROR;
 use crate::events::{Event, HostResult, Status};
 use crate::report::colour::Colour;
 use crate::report::course::Course;
@@ -173,15 +174,22 @@ impl Overview {
                 }
                 return;
             }
-            Event::Warning { .. } | Event::Error { .. } | Event::Interrupted => {
+            Event::WarningIfContinued { text } if self.withheld.keep_warning(text) => {}
+            Event::Warning { .. }
+            | Event::WarningIfContinued { .. }
+            | Event::Error { .. }
+            | Event::Interrupted => {
                 self.screen.notice(event);
                 self.last = Instant::now();
             }
             Event::Message { text } => self.print(Colour::Plain, "", text),
             Event::Recap { .. } => {
-                self.withheld.leave_causes_to_summary();
+                let unreachable = self.withheld.end();
                 self.print_withheld();
                 self.print_plan();
+                for text in unreachable.describe(ERROR) {
+                    self.screen.err(Colour::Error, &text);
+                }
                 return self.pause();
             }
             _ => return,
@@ -211,9 +219,7 @@ impl Overview {
         self.is_paused = false;
         if !self.failed_to_stderr && self.withheld.keep_cause(result) {
             self.table = None;
-            self.print_title();
-            let text = format!("{} is unreachable", result.host);
-            return self.print_at(self.started.elapsed(), Colour::Unreachable, "  ", &text);
+            return;
         }
 
         let declaration = result.task.declaration;
@@ -222,7 +228,7 @@ impl Overview {
         let is_work = declaration.repeat != Repeat::InRun && !gathers_facts && !sets_variables;
         let was_needed =
             result.status != Status::Skipped && !(is_routine && result.status == Status::Ok);
-        if is_work && was_needed {
+        if is_work && was_needed && !self.withheld.expects_end() {
             self.print_phase();
         }
         for milestone in &result.milestones {
@@ -385,7 +391,11 @@ impl Overview {
     }
 
     fn print_withheld(&mut self) {
-        for text in self.withheld.take_causes() {
+        for text in self.withheld.take_warnings() {
+            self.screen.warning(&text);
+        }
+        for text in self.withheld.take_unreachable().describe("") {
+            self.print_title();
             self.print_at(self.started.elapsed(), Colour::Unreachable, "  ", &text);
         }
         for text in self.withheld.take_messages() {

@@ -1,12 +1,10 @@
 //! Output that is held back until the next events show whether the user would read it twice.
 
-use indexmap::IndexMap;
-
 use crate::events::{HostResult, Status};
-use crate::upgrade::lists::few;
 use crate::upgrade::report::cause::Cause;
 use crate::upgrade::report::run::SHOWN;
 use crate::upgrade::report::task_result::TaskResult;
+use crate::upgrade::report::unreachable::Unreachable;
 
 #[derive(Default)]
 pub(super) struct Withheld {
@@ -14,8 +12,11 @@ pub(super) struct Withheld {
     has_summary: bool,
     /// Whether the run has changed something or was resumed. From then on, it matters in which task a host is lost.
     is_under_way: bool,
-    /// Unreachable hosts, by the cause.
-    causes: IndexMap<String, Vec<String>>,
+    /// Whether a task has failed, so that the summary is not only about unreachable hosts.
+    has_failure: bool,
+    unreachable: Unreachable,
+    /// Warnings that are of no use if the run ends because of the unreachable hosts.
+    warnings: Vec<String>,
     /// Messages since the last task that a resumed run has passed over; `None` once the run works again.
     messages: Option<Vec<String>>,
 }
@@ -42,9 +43,27 @@ impl Withheld {
         self.messages.take().unwrap_or_default()
     }
 
+    /// Keeps a warning that matters only if the run continues, unless it is under way. Returns whether it was kept.
+    pub(super) fn keep_warning(&mut self, text: &str) -> bool {
+        if !self.is_under_way {
+            self.warnings.push(text.to_owned());
+        }
+        !self.is_under_way
+    }
+
+    /// Returns whether the run is likely to end before its first change, because a host did not answer.
+    pub(super) fn expects_end(&self) -> bool {
+        !self.warnings.is_empty() && !self.is_under_way
+    }
+
+    pub(super) fn take_warnings(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.warnings)
+    }
+
     /// Keeps the cause if the result's host is unreachable before the run's first change. Returns whether it was kept.
     pub(super) fn keep_cause(&mut self, result: &HostResult) -> bool {
         self.is_under_way |= result.status == Status::Changed;
+        self.has_failure |= result.status == Status::Failed;
         if result.status != Status::Unreachable
             || self.is_under_way
             || result.delegated_to.is_some()
@@ -53,20 +72,23 @@ impl Withheld {
         }
 
         let cause = Cause::new(&TaskResult::new(&result.result)).message;
-        self.causes.entry(cause).or_default().push(result.host.clone());
+        self.unreachable.add(&result.host, &cause);
         true
     }
 
-    /// Discards the causes at the end of the run, if its summary has room for all of them.
-    pub(super) fn leave_causes_to_summary(&mut self) {
-        if self.has_summary && self.causes.len() <= SHOWN {
-            self.causes.clear();
-        }
+    pub(super) fn take_unreachable(&mut self) -> Unreachable {
+        std::mem::take(&mut self.unreachable)
     }
 
-    /// Returns each cause once, with its hosts.
-    pub(super) fn take_causes(&mut self) -> Vec<String> {
-        self.causes.drain(..).map(|(cause, hosts)| format!("{}: {cause}", few(hosts))).collect()
+    /// Returns the unreachable hosts at the end of the run, unless its summary has room for all of them.
+    pub(super) fn end(&mut self) -> Unreachable {
+        let hosts = self.take_unreachable();
+        if hosts.count_causes() > 0 && !self.is_under_way {
+            self.warnings.clear();
+        }
+
+        let has_room = hosts.count_causes() <= SHOWN || !(self.has_failure || self.is_under_way);
+        if self.has_summary && has_room { Unreachable::default() } else { hosts }
     }
 }
 

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use indexmap::IndexMap;
 
-use super::{Kind, NextStep, Node, RETURNED, RunReport, Task, moves};
+use super::{Kind, NextStep, Node, RETURNED, RunProgress, RunReport, Task, moves};
 use crate::events::Status;
 use crate::journal::State;
 use crate::kubernetes::node::describe_pending_hook;
@@ -13,6 +13,7 @@ use crate::report::duration;
 use crate::upgrade::precheck::few;
 use crate::upgrade::procedures::{BLUEGREEN, REHEARSE};
 use crate::upgrade::report::log::FAILED;
+use crate::upgrade::report::unreachable::{ERROR, Unreachable};
 use kup_host::lists::first_names;
 
 /// Number of nodes and failures that are listed.
@@ -26,6 +27,28 @@ impl RunReport {
     /// Formats what matters after a run, in about ten lines. The last one says what state the cluster is in.
     pub(crate) fn summary(&self) -> String {
         self.summary_with(CAUSE, SHOWN)
+    }
+
+    /// Formats the last lines of the run's output: the summary, or only the cause if ssh did not let the run begin.
+    pub(crate) fn closing_lines(&self) -> String {
+        let is_untouched = self.result == State::Failed
+            && self.progress == Some(RunProgress::NothingChanged)
+            && self.resumed == 0
+            && self.health_lines().is_empty();
+        let only_lacks_hosts = self.failures().next().is_some()
+            && self.failures().all(|task| self.is_about_connection(task));
+        if !(is_untouched && only_lacks_hosts) {
+            return self.summary();
+        }
+
+        let mut hosts = Unreachable::default();
+        self.failures().for_each(|task| hosts.add(&task.host, &task.message));
+        hosts.describe(ERROR).into_iter().chain(self.state()).map(|line| line + "\n").collect()
+    }
+
+    /// Returns whether any other task would have failed as well.
+    fn is_about_connection(&self, task: &Task) -> bool {
+        task.status == Status::Unreachable && !self.has_changes && task.host != "*"
     }
 
     /// Formats the summary with this number of lines for each failure, and this number of Services.
@@ -459,8 +482,7 @@ impl RunReport {
 
     /// Describes the failure of a task on these hosts, or the reason for an automatic rollback if it only reports that.
     fn cause(&self, task: &Task, hosts: &str) -> String {
-        // Any other task would have failed as well.
-        if task.status == Status::Unreachable && !self.has_changes && task.host != "*" {
+        if self.is_about_connection(task) {
             return format!("{hosts}: {}", task.message);
         }
 
