@@ -74,7 +74,13 @@ impl Tunnels {
             }
             return Ok(Api::with_reconnect(client, Box::new(tunnels)));
         }
-        Err(control_planes::combine(errors))
+        Err(match (control_planes::combine(errors), planes.first()) {
+            // The error is reported for the task's host, which ssh has not tried.
+            (Error::Unreachable(cause), Some(first)) if first.host != context.host => {
+                Error::Unreachable(format!("cannot reach the API through {}: {cause}", first.host))
+            }
+            (error, _) => error,
+        })
     }
 
     async fn through(

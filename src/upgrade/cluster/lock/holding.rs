@@ -203,7 +203,8 @@ async fn try_acquire(
             }
             // The next task of the procedure reports the cause.
             Err(Error::Unreachable(cause))
-                if context.clusters().setup.procedure.is_some() && why_not == [cause.as_str()] =>
+                if context.clusters().setup.procedure.is_some()
+                    && matches!(&why_not[..], [why] if why.ends_with(&cause)) =>
             {
                 let text = "cannot lock the cluster: the control plane node is unreachable";
                 guard.record_note(text);
@@ -223,7 +224,7 @@ async fn try_acquire(
     }
     if held.api.is_none() && held.file.is_none() {
         // A host that is off is the reason for both.
-        why_not.dedup();
+        why_not.dedup_by(|later, first| first.ends_with(later.as_str()));
         let text = format!("cannot lock the cluster: {}", why_not.join("; "));
         guard.note(&context.session.events, text);
         return Ok(None);
