@@ -32,6 +32,8 @@
   tags: upgrade-worker
 
 - import_playbook: verify.yml
+  vars:
+    kup_follows_plan: "{{ kup.tags.upgrades_nodes and (kube_version | length > 0 or upgrade_step == 'finish') }}"
   tags: verify
 
 - import_playbook: automatic-rollback.yml

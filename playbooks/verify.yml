@@ -2,7 +2,8 @@
 # Checks the cluster: after an upgrade, after a rollback, or on its own.
 - name: Verify the cluster
   hosts: kube_control_plane[0]
-  stand_ins: kube_control_plane
+  # An upgrade that has lost its hosts before its plan has nothing to verify.
+  stand_ins: "{{ kup.stand_ins if kup_follows_plan | default(false) else 'kube_control_plane' }}"
   become: true
   gather_facts: false
   tasks:

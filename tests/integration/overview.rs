@@ -75,17 +75,32 @@ fn procedure_is_as_brief_as_the_precheck_when_ssh_is_down() {
     let test = without_ssh();
     let precheck = test.args("precheck -i hosts").code(4).run();
 
-    for command in ["upgrade --to minor", "rollback", "backup", "maintenance", "renew-certificates"]
-    {
+    let upgrades =
+        ["upgrade --to minor", "upgrade --to minor --limit w1", "upgrade --finish --limit w1"];
+    let others = ["rollback", "backup", "maintenance", "renew-certificates"];
+    for command in upgrades.into_iter().chain(others) {
         let output = test.args(&format!("{command} -i hosts")).code(4).stdout("").run();
 
-        let lines: Vec<_> = output.stderr.lines().collect();
+        let is_setting = |line: &&str| *line == "Settings:" || line.starts_with("  upgrade_step:");
+        let lines: Vec<_> = output.stderr.lines().skip_while(is_setting).collect();
         assert!(lines.len() <= precheck.stderr.lines().count(), "{output}\n{precheck}");
         assert!(lines[0].starts_with("ERROR! ") && lines[0].contains("cp1"), "{output}");
         assert!(lines[0].contains("Failed to connect"), "{output}");
         assert!(lines[lines.len() - 1].starts_with("Nothing was changed"), "{output}");
         test.args("report").stdout_contains("Failed to connect").stdout_contains(" failed").run();
     }
+}
+
+#[test]
+fn verification_has_a_stand_in_when_a_part_needs_no_plan() {
+    let part = without_ssh().args("upgrade.yml -i hosts --limit w1");
+    let verified = "TASK [Check the members of etcd]";
+
+    part.args("--tags verify").code(4).stdout_contains(verified).run();
+    part.args("--start-at-task 'Check the members of etcd'")
+        .code(2)
+        .stdout_contains(verified)
+        .run();
 }
 
 #[test]
