@@ -21,10 +21,8 @@ fn ansible_cfg_does_not_change_a_command() {
         [tags]\nrun = packages\n";
     // A refused connection is not tried again, so the run ends before it prints any progress.
     let hosts = inventory().replace(UNREACHABLE, "ansible_host=127.0.0.1\nansible_port=1");
-    let upgrade = Test::new()
-        .file("prod/hosts", hosts)
-        .file("ansible.cfg", configuration)
-        .args("upgrade --to 1.33 -i prod/hosts --yes");
+    let test = Test::new().file("prod/hosts", hosts).file("ansible.cfg", configuration);
+    let upgrade = test.args("upgrade --to 1.33 -i prod/hosts --yes");
 
     let output = upgrade.code(4).run();
     assert_eq!(output.unwrapped().matches("Failed to connect").count(), 1, "{output}");
@@ -32,6 +30,8 @@ fn ansible_cfg_does_not_change_a_command() {
     for text in ["TASK [", "censored", "has been hidden", "unixy", "=====", "Find the nodes"] {
         assert!(!output.contains(text), "{text}: {output}");
     }
+
+    test.args("report").stdout_contains("Lock the cluster").run();
 
     let json = upgrade.file("ansible.cfg", "[defaults]\nstdout_callback = json\n");
     json.code(4).stdout_contains("\"plays\"").run();
