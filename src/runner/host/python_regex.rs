@@ -1,5 +1,7 @@
 //! Regular expressions with the semantics of Python's `re`, based on fancy-regex.
 
+use std::iter;
+
 use fancy_regex::{Captures, Regex};
 use fancy_regex::{Error, ParseError};
 
@@ -29,12 +31,31 @@ pub fn compile(pattern: &str, flags: Flags) -> Result<Regex, String> {
     })
 }
 
+/// The flags that change the translation of a part of a pattern.
+#[derive(Clone, Copy)]
+struct Mode {
+    multi_line: bool,
+    verbose: bool,
+}
+
+impl Mode {
+    /// Returns the mode after inline flags such as `im-x`.
+    fn with_flags(self, flags: &str) -> Self {
+        let (on, off) = flags.split_once('-').unwrap_or((flags, ""));
+        let is_set = |flag, before| (before || on.contains(flag)) && !off.contains(flag);
+        Self { multi_line: is_set('m', self.multi_line), verbose: is_set('x', self.verbose) }
+    }
+}
+
 /// Translates Python syntax that differs in fancy-regex: `\Z`, `$` before a final newline, `[` and
-/// `&&` within a character class, and escapes of `<` and `>`.
+/// `&&` within a character class, escapes of `<` and `>`, and comments.
 fn translate(pattern: &str, multi_line: bool) -> String {
     let mut out = String::with_capacity(pattern.len() + 8);
     let mut characters = pattern.chars().peekable();
     let mut class_start = None;
+    let mut mode = Mode { multi_line, verbose: false };
+    // The mode that applies again after each open group.
+    let mut outer = Vec::new();
     while let Some(character) = characters.next() {
         let first_in_class = class_start == Some(out.len());
         match character {
@@ -63,7 +84,29 @@ fn translate(pattern: &str, multi_line: bool) -> String {
                 out.push('\\');
                 out.push(character);
             }
-            '$' if class_start.is_none() && !multi_line => out.push_str("(?=\\n?\\z)"),
+            other if class_start.is_some() => out.push(other),
+            '#' if mode.verbose => drop(characters.find(|next| *next == '\n')),
+            '(' if characters.clone().take(2).eq(['?', '#']) => {
+                characters.find(|next| *next == ')');
+            }
+            '(' => {
+                out.push('(');
+                let before = mode;
+                out.extend(characters.next_if_eq(&'?'));
+                if out.ends_with('?') {
+                    let is_flag = |next: &char| "aiLmsux-".contains(*next);
+                    let flags: String = iter::from_fn(|| characters.next_if(is_flag)).collect();
+                    out.push_str(&flags);
+                    mode = mode.with_flags(&flags);
+                }
+                // `(?m)` applies to all that follows, and `(?m:…)` only to its group.
+                outer.push(if characters.peek() == Some(&')') { mode } else { before });
+            }
+            ')' => {
+                out.push(')');
+                mode = outer.pop().unwrap_or(mode);
+            }
+            '$' if !mode.multi_line => out.push_str("(?=\\n?\\z)"),
             other => out.push(other),
         }
     }
@@ -189,5 +232,27 @@ mod tests {
         assert!(matches("a$", "a\n") && !matches(r"a\Z", "a\n"));
         assert!(matches("^[]x]$", "]") && matches("[[&]", "["));
         assert!(matches(r"(?<=a)b(?!c)", "ab"));
+    }
+
+    /// The expected matches are those of Python's `re.findall`.
+    #[test]
+    fn dollar_follows_inline_flags() {
+        for (pattern, multi_line, expected) in [
+            (r"\w$", false, "c"),
+            (r"(?m)\w$", false, "abc"),
+            (r"(?im)[A-B]$", false, "ab"),
+            (r"(?i)(?m)(?:A$|(B)$)", false, "ab"),
+            (r"(?m:a$)|\w$", false, "ac"),
+            (r"(?m)(?-m:[ac]$)|b$", false, "bc"),
+            (r"(?i-m:[AC]$)|b$", true, "bc"),
+            (r"[(?m)]|\(?m\)|\w$", false, "c"),
+            (r"(?#[ (?m)\w$", false, "c"),
+            ("(?mx) \\w # one [letter (\n $ # at the end", false, "abc"),
+            ("(?x) [# ] | \\w$ # (?m)", false, "c"),
+        ] {
+            let regex = compile(pattern, Flags { multi_line, ..Flags::default() }).expect(pattern);
+            let found = regex.find_iter("a\nb\nc\n").map(|found| found.expect("search").as_str());
+            assert_eq!(found.collect::<String>(), expected, "{pattern}");
+        }
     }
 }
