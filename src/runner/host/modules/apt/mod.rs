@@ -23,6 +23,9 @@ use flags::Verb;
 use service_policy::ServicePolicy;
 use specs::Spec;
 
+/// Option without which apt-get takes an unknown name with `.` or `+` for a regular expression, and installs all matches.
+const NO_REGEX: &str = "APT::Cmd::Pattern-Only=true";
+
 /// Installs, upgrades and removes packages with apt. Uses apt-get, never aptitude. A pattern as name keeps its
 /// version (`kube*=1.31.*`), which Ansible drops. `purge` with a version removes only that version. Dependencies of a
 /// `deb` count as automatically installed. `--check` does not run `clean`. `--diff` lists packages with versions. It
@@ -289,6 +292,9 @@ impl Apt {
                 (Verb::Install, missing)
             }
         };
+        if verb != Verb::Remove {
+            packages.iter().try_for_each(|package| specs::check_literal(package))?;
+        }
         if packages.is_empty() || self.would_only_autoremove(context, verb, &packages)? {
             return Ok(Outcome::default());
         }
@@ -371,7 +377,7 @@ impl Apt {
                 Some(options) => dpkg::apt_get_with(context, self.lock_seconds(), &options.0),
                 None => dpkg::apt_get_with(context, self.lock_seconds(), &dpkg::OPTIONS),
             };
-            let process = process.args(words);
+            let process = process.args(["-o", NO_REGEX]).args(words);
             if simulated { process } else { process.uninterrupted() }
         };
         let output = dpkg::retry_while_locked(self.lock_seconds(), make)?;
@@ -388,8 +394,7 @@ impl Apt {
                 .or_else(|| line.strip_prefix("Couldn't find any package by glob '"))
         });
         if let Some(name) = unknown {
-            let name = name.trim_end_matches('\'');
-            return Failure::new(format!("No package matching '{name}' is available"))
+            return specs::no_match(name.trim_end_matches('\''))
                 .with("rc", output.rc)
                 .with("stderr", output.stderr.clone());
         }
@@ -456,6 +461,29 @@ mod tests {
 
             assert_eq!(failure.msg, format!("no available installation candidate for {name}"));
         }
+    }
+
+    #[test]
+    fn syntax_of_apt_get_is_not_a_package() {
+        let host = || {
+            let programs = ["apt-get", "apt-mark", "dpkg-query"];
+            programs.into_iter().fold(FakeHost::new(), |host, name| host.program(name, ""))
+        };
+        for state in ["present", "latest", "build-dep"] {
+            for name in ["gcc-", "gcc:amd64-", "gcc/stable-", "^gcc", "gcc|make", "~ngcc", "dns^"] {
+                let (outcome, commands) = run(&host(), json!({"name": name, "state": state}));
+                let expected = format!("No package matching '{name}' is available");
+                assert_eq!((outcome.expect_err(name).msg, commands.len()), (expected, 0));
+            }
+        }
+        let (outcome, commands) = run(&host(), json!({"name": "kubelet=1.31.2-"}));
+        assert!(outcome.is_err() && commands.is_empty(), "{commands:?}");
+        assert!(!run(&host(), json!({"name": "gcc-", "state": "absent"})).0.expect("ok").changed);
+
+        let (host, names) = (host(), "g++ containerd.io=1:1.7~rc-1 libc6:i386 jq/stable ~/a.deb");
+        let arguments = json!({"name": names.split(' ').collect::<Vec<_>>()});
+        assert_eq!(run(&host, arguments).1, [format!("install {names}")]);
+        assert!(host.log().last().is_some_and(|command| command.contains(NO_REGEX)));
     }
 
     #[test]

@@ -32,9 +32,27 @@ fn parse_one(text: &str) -> Result<Spec, Failure> {
         return Err(Failure::new(format!("invalid package name '{text}'")));
     }
     if name.is_empty() {
-        return Err(Failure::new("No package matching '' is available"));
+        return Err(no_match(name));
     }
     Ok(Spec { name: name.to_owned(), version, at_least })
+}
+
+/// Fails unless apt-get takes an argument for one package to install. A final `-` would remove the package, also after
+/// a version, an architecture or a release. Other punctuation selects packages by a task or a search.
+pub(super) fn check_literal(argument: &str) -> Result<(), Failure> {
+    let name = argument.split(['=', '/']).next().unwrap_or(argument);
+    let is_name = name.chars().all(|sign| sign.is_ascii_alphanumeric() || "+-.:_".contains(sign));
+    if argument.ends_with(".deb") || is_name && !argument.ends_with('-') {
+        Ok(())
+    } else if is_name && argument.contains('=') {
+        Err(no_candidate(argument, &[]))
+    } else {
+        Err(no_match(argument))
+    }
+}
+
+pub(super) fn no_match(name: &str) -> Failure {
+    Failure::new(format!("No package matching '{name}' is available"))
 }
 
 /// Replaces patterns by the names of all available packages that match them.
