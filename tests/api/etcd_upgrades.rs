@@ -60,6 +60,15 @@ fn members_without_a_control_plane_are_upgraded_one_at_a_time() {
     let refused = with_inventory(inventory.replace("\ne3", "\n#")).code(2).run();
     refused.assert_message("no host of the inventory runs member etcd2");
     with_host_off("w1").args("--limit e3").code(2).run().assert_message("w1 cannot be asked");
+
+    // Only the step to 3.6 depends on the v2 API, and a member outside of the limit replicates its requests.
+    let to_3_6 = r#"{"etcd_programs": {"version": "3.6.5", "url": "file:///missing"}}"#;
+    let to_3_6 = hosts.user.args("upgrade-etcd.yml --limit e3 -e").arg(to_3_6).code(2);
+    to_3_6.run().assert_message("cannot download file:///SHA256SUMS");
+    hosts
+        .user
+        .file("e2/etc/etcd.env", hosts.user.read("e2/etc/etcd.env") + "ETCD_ENABLE_V2=true\n");
+    to_3_6.run().assert_message("the member of e2 has the v2 API enabled");
     upgrade.args("--check --limit e3").run().assert_message("on e3.");
     assert_eq!(hosts.take_restarts(), [""; 0]);
 

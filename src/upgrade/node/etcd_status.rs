@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
 use super::etcd;
-pub use super::etcd::{Alarm, Contents, Credentials, Etcd, LocalMember, Member};
+pub use super::etcd::{Alarm, Contents, Credentials, Etcd, LocalMember, Member, V2Use};
 use super::layout::Root;
 use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::{
@@ -25,6 +25,9 @@ pub struct EtcdStatus {
     /// On a host without a control plane, ask its `etcd.service`, whichever cluster uses that. Default: `false`.
     #[serde(default)]
     standalone: Flag,
+    /// Return only `v2_use` of the host's `etcd.service`. Default: `false`.
+    #[serde(default)]
+    only_v2_use: Flag,
 }
 
 /// etcd as a host sees it.
@@ -46,6 +49,10 @@ pub struct Status {
     /// Client URLs of the external etcd that the host's API server uses.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub endpoints: Vec<String>,
+    /// With `only_v2_use`, the use of the v2 API that rules out etcd 3.6, if there is one: `api`, `keys` or `requests`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>")]
+    pub v2_use: Option<V2Use>,
 }
 
 impl Status {
@@ -63,6 +70,10 @@ impl EtcdStatus {
     pub fn standalone() -> Call<Status> {
         Call::new(&Self { standalone: Flag(true), ..Self::default() })
     }
+
+    pub fn v2_use() -> Call<Status> {
+        Call::new(&Self { only_v2_use: Flag(true), ..Self::default() })
+    }
 }
 
 impl Module for EtcdStatus {
@@ -71,6 +82,11 @@ impl Module for EtcdStatus {
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Status>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        if self.only_v2_use.0 {
+            let v2_use = V2Use::find(context, &LocalMember::from_service(context, Root::HOST)?)?;
+            return Ok(Outcome::from_output(&Status { v2_use, ..Status::default() }));
+        }
+
         let member = LocalMember::from_manifest(Root::HOST);
         if self.only_member.0 && member.is_some() {
             return Ok(Outcome::from_output(&Status { member, ..Status::default() }));
@@ -100,7 +116,7 @@ impl Module for EtcdStatus {
         let proof = is_absent.then(|| {
             Protection::Snapshot.impossible("etcd is external, and the host has no etcdctl")
         });
-        Ok(Outcome::from_output(&Status { etcd, member, service, stored_members, endpoints })
-            .with_proofs(proof))
+        let status = Status { etcd, member, service, stored_members, endpoints, v2_use: None };
+        Ok(Outcome::from_output(&status).with_proofs(proof))
     }
 }

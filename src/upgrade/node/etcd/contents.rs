@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::etcd::answers::ListedMember;
 use crate::etcd::bolt::{self, Database};
+use crate::etcd::protobuf::{Field, fields};
 use kup_host::module_utils::Failure;
 use kup_host::module_utils::files::cannot;
 use kup_host::version::Version;
@@ -200,34 +201,6 @@ fn encryption_key(value: &[u8]) -> Option<String> {
     let mut parts = value.strip_prefix(ENCRYPTED)?.split(|byte| *byte == b':');
     let provider = String::from_utf8_lossy(parts.next()?);
     Some(format!("{provider}:{}", String::from_utf8_lossy(parts.nth(1)?)))
-}
-
-#[derive(Debug, PartialEq)]
-enum Field<'a> {
-    Number(u64),
-    Bytes(&'a [u8]),
-}
-
-/// Splits a message of Protocol Buffers. Those of etcd have only numbers and bytes, which is not worth a library in the agent.
-fn fields(mut message: &[u8]) -> Option<Vec<(u64, Field<'_>)>> {
-    let mut fields = Vec::new();
-    while !message.is_empty() {
-        let tag = take_number(&mut message)?;
-        let number = take_number(&mut message)?;
-        let field = match tag & 7 {
-            0 => Field::Number(number),
-            2 => Field::Bytes(message.split_off(..usize::try_from(number).ok()?)?),
-            _ => return None,
-        };
-        fields.push((tag >> 3, field));
-    }
-    Some(fields)
-}
-
-fn take_number(message: &mut &[u8]) -> Option<u64> {
-    let last = message.iter().take(10).position(|byte| byte & 0x80 == 0)?;
-    let bytes = message.split_off(..=last)?;
-    Some(bytes.iter().rev().fold(0, |number, byte| number << 7 | u64::from(byte & 0x7f)))
 }
 
 #[cfg(test)]

@@ -11,9 +11,9 @@ use crate::binaries::Service;
 use crate::flags;
 use crate::layout::{API_SERVER, ETCD, Root};
 use crate::static_pod::{self, Manifest};
-use kup_host::module_utils::Context;
 use kup_host::module_utils::process::Process;
 use kup_host::module_utils::resolve::addresses;
+use kup_host::module_utils::{Context, Failure};
 use kup_host::version::Version;
 
 /// The endpoint of the member that kubeadm would manage.
@@ -38,6 +38,14 @@ impl LocalMember {
         let reachable = endpoints.iter().find(|endpoint| is_reachable(endpoint, context));
         let endpoint = reachable.or(endpoints.first())?.clone();
         Some(Self { endpoint, client: Some(client), ..Self::default() })
+    }
+
+    /// Returns the member that is a service of this host, with or without a control plane.
+    pub(crate) fn from_service(context: &Context, root: Root) -> Result<Self, Failure> {
+        let member = Self::external(context, root).or_else(|| Self::standalone(context, root));
+        member.filter(|member| member.service.is_some()).ok_or_else(|| {
+            Failure::new("etcd.service is not a member that this host's API server uses")
+        })
     }
 
     /// Returns the member that is a service of a host without a control plane. The host cannot tell which cluster uses it.

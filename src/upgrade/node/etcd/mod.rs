@@ -14,7 +14,9 @@ pub(crate) mod data;
 mod external;
 mod member;
 mod metrics;
+mod protobuf;
 pub(crate) mod tool;
+mod v2;
 
 pub use alarm::Alarm;
 pub(crate) use answers::Endpoint;
@@ -25,3 +27,4 @@ pub use contents::Contents;
 pub(crate) use contents::{check_data_version, stored_members};
 pub(crate) use external::endpoints;
 pub use member::{Credentials, LocalMember};
+pub use v2::V2Use;

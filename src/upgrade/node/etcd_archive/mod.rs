@@ -11,8 +11,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::binaries::{self, Checksums, File, Health, Release, Replacement, Service};
-use crate::etcd::{self, Etcd, LocalMember, Member};
+use crate::etcd::{self, Etcd, LocalMember, Member, V2Use};
 use crate::layout::{ETCD, Root};
+use crate::releases::etcd::drops_v2;
 use crate::wait::{self, Limit};
 use kup_host::module_utils::args::{Number, Text};
 use kup_host::module_utils::files::{cannot, write_private};
@@ -94,6 +95,14 @@ impl Module for EtcdArchive {
         }
 
         let installed = binaries::version(context, &service.program()?)?;
+        if drops_v2(installed, release.version)
+            && let Some(found) = V2Use::find(context, &own.settings()?)?
+        {
+            return Err(hinted!(
+                "cannot install etcd {}: it would crash, because this member {found}", release.version;
+                hint: "{}", found.hint()
+            ));
+        }
         let settings = Settings::read(service, installed, release.version)?;
         if self.state == State::Downloaded || context.check {
             let changed = release.download(context)? || self.state == State::Installed;
@@ -162,11 +171,7 @@ struct OwnMember<'a>(&'a Context);
 
 impl OwnMember<'_> {
     fn settings(&self) -> Result<LocalMember, Failure> {
-        let member = LocalMember::external(self.0, Root::HOST)
-            .or_else(|| LocalMember::standalone(self.0, Root::HOST));
-        member.filter(|member| member.service.is_some()).ok_or_else(|| {
-            Failure::new("etcd.service is not a member that this host's API server uses")
-        })
+        LocalMember::from_service(self.0, Root::HOST)
     }
 
     fn cluster(&self) -> Result<Etcd, Failure> {

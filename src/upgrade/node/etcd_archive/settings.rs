@@ -155,7 +155,7 @@ mod tests {
     use crate::releases::etcd::{V3_6, V3_7};
     use crate::testing::FakeNode;
 
-    const FILE: &str = "# ETCD_EXPERIMENTAL_MEMORY_MLOCK=true\nETCD_PROXY=off\nETCD_ENABLE_V2=true\n\
+    const FILE: &str = "# ETCD_EXPERIMENTAL_MEMORY_MLOCK=true\nETCD_PROXY=off\nETCD_PROXY_DIAL_TIMEOUT=9\n\
                         ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=True\nETCD_FEATURE_GATES=\"LeaseCheckpoint=true\"\n\
                         ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL=\"5s\"\nETCD_NAME=etcd1";
 
@@ -166,7 +166,7 @@ mod tests {
 
     #[test]
     fn variables_keep_their_names_while_etcd_accepts_them() {
-        let warnings = vec!["etcd 3.6 ignores ETCD_ENABLE_V2".to_owned()];
+        let warnings = vec!["etcd 3.6 ignores ETCD_PROXY_DIAL_TIMEOUT".to_owned()];
         assert_eq!(read(&V3_6, "", false), Ok(Settings { warnings, renamed: Vec::new() }));
     }
 
@@ -174,7 +174,7 @@ mod tests {
     fn variables_get_their_new_names_for_3_7() {
         let renamed = read(&V3_7, "ETCD_LOG_LEVEL=info", false).expect("settings").renamed;
 
-        let expected = "# ETCD_EXPERIMENTAL_MEMORY_MLOCK=true\nETCD_PROXY=off\nETCD_ENABLE_V2=true\n\
+        let expected = "# ETCD_EXPERIMENTAL_MEMORY_MLOCK=true\nETCD_PROXY=off\nETCD_PROXY_DIAL_TIMEOUT=9\n\
                         ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL=\"5s\"\nETCD_NAME=etcd1\n\
                         ETCD_FEATURE_GATES=InitialCorruptCheck=True,LeaseCheckpoint=true\n";
         assert_eq!(renamed, [("etcd.env".into(), expected.to_owned())]);

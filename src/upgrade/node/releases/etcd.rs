@@ -54,6 +54,11 @@ pub const V3_7: Release = Release {
 /// Minor versions of etcd in their order.
 pub const RELEASES: [&Release; 2] = [&V3_6, &V3_7];
 
+/// Returns whether an upgrade leads to the first version that crashes on data of the v2 API.
+pub fn drops_v2(old: Version, new: Version) -> bool {
+    old.minor < V3_6.minor && new.minor >= V3_6.minor
+}
+
 /// Oldest external etcd that kubeadm supports, from a minor version of Kubernetes on, latest first.
 pub const OLDEST_EXTERNAL: [(u32, &str); 4] =
     [(33, "3.5.24"), (31, "3.5.11"), (28, "3.4.13"), (0, "3.2.18")];

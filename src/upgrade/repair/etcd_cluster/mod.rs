@@ -16,6 +16,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use self::hosts::Hosts;
+use self::upgrade::Refusal;
 use super::proving;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
@@ -111,7 +112,7 @@ impl Action for EtcdCluster {
     const ONCE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let (hosts, host) = (self.purpose.ask(context).await, &self.host.0);
+        let (mut hosts, host) = (self.purpose.ask(context).await, &self.host.0);
         let (work, status) = match self.purpose {
             Purpose::Status => return proving(hosts.status(None)),
             Purpose::Backup => {
@@ -122,15 +123,13 @@ impl Action for EtcdCluster {
                 let selected = cluster::control_plane_names(context);
                 let selected = context.session.hosts.within_limit(selected);
                 let verified =
-                    settle(context, self.purpose, hosts, |hosts| hosts.verify(&selected)).await;
+                    settle(context, self.purpose, &mut hosts, |hosts| hosts.verify(&selected))
+                        .await;
                 ("verify etcd".to_owned(), verified)
             }
             Purpose::Upgrade => {
                 let version = &self.version.0;
-                let working = cluster::hosts_in(context, "ansible_play_hosts");
-                let plan =
-                    settle(context, self.purpose, hosts, |hosts| hosts.upgrade(version, &working))
-                        .await;
+                let plan = plan_upgrade(context, hosts, version).await;
                 (format!("upgrade etcd to {version}"), plan.map_err(|refusal| refusal.to_string()))
             }
             Purpose::Defragment => ("defragment etcd".to_owned(), hosts.defragment()),
@@ -141,21 +140,33 @@ impl Action for EtcdCluster {
     }
 }
 
+async fn plan_upgrade(
+    context: &Context,
+    mut hosts: Hosts,
+    version: &str,
+) -> Result<Status, Refusal> {
+    let working = cluster::hosts_in(context, "ansible_play_hosts");
+    let judge = |hosts: &Hosts| hosts.upgrade(version, &working);
+    let plan = settle(context, Purpose::Upgrade, &mut hosts, judge).await?;
+    hosts.check_v2(context, &plan.members, version).await?;
+    Ok(plan)
+}
+
 /// Gives members without a known fault a moment: a busy one can miss a check of its health.
 async fn settle<E>(
     context: &Context,
     purpose: Purpose,
-    mut hosts: Hosts,
+    hosts: &mut Hosts,
     judge: impl Fn(&Hosts) -> Result<Status, E>,
 ) -> Result<Status, E> {
     let poll = Poll::new(SETTLING, PAUSE);
     loop {
-        let judged = judge(&hosts);
+        let judged = judge(hosts);
         let is_final = judged.is_ok() || hosts.status(None).is_healthy || hosts.has_lasting_fault();
         if is_final || poll.has_expired() || context.check {
             return judged;
         }
         poll.pause().await;
-        hosts = purpose.ask(context).await;
+        *hosts = purpose.ask(context).await;
     }
 }

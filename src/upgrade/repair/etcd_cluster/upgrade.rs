@@ -2,9 +2,10 @@
 
 use super::Status;
 use super::hosts::Hosts;
+use crate::actions::Context;
 use kup_host::version::Version;
-use kup_node::etcd_status::Member;
-use kup_node::releases::etcd::{RELEASES, V3_6};
+use kup_node::etcd_status::{EtcdStatus, Member, V2Use};
+use kup_node::releases::etcd::{RELEASES, V3_6, drops_v2};
 
 /// A reason why the members cannot get a version.
 #[derive(Debug, thiserror::Error)]
@@ -38,6 +39,10 @@ pub(super) enum Refusal {
          hint: upgrade to {safe_from} or a later patch version first", .oldest.major, .oldest.minor + 1
     )]
     UnsafeStep { oldest: Version, safe_from: Version },
+    #[error("it would crash, because the member of {host} {found}\nhint: {}", .found.hint())]
+    V2 { host: String, found: V2Use },
+    #[error("cannot tell whether the member of {host} uses the v2 API: {reason}")]
+    V2Unknown { host: String, reason: String },
 }
 
 impl Hosts {
@@ -70,6 +75,30 @@ impl Hosts {
         status.order = all.into_iter().filter(is_outdated).collect();
         status.source = self.back_up(working).map_err(Refusal::Unhealthy)?.source;
         Ok(status)
+    }
+
+    /// Fails if the version would crash on v2 data. Members outside of `--limit` count too, because they replicate their requests.
+    pub(super) async fn check_v2(
+        &self,
+        context: &Context,
+        members: &[Member],
+        version: &str,
+    ) -> Result<(), Refusal> {
+        let target = Version::parse(version).ok_or(Refusal::InvalidVersion)?;
+        let has_v2 = |member: &&Member| {
+            Version::parse(&member.version).is_some_and(|running| drops_v2(running, target))
+        };
+        let hosts = members.iter().filter(has_v2).filter_map(|member| self.host_of(member));
+
+        let calls = hosts.map(|host| (host.to_owned(), EtcdStatus::v2_use()));
+        for (host, answer) in context.call_all(calls.collect()).await {
+            match answer.map(|answer| answer.v2_use) {
+                Ok(None) => {}
+                Ok(Some(found)) => return Err(Refusal::V2 { host, found }),
+                Err(error) => return Err(Refusal::V2Unknown { host, reason: error.message() }),
+            }
+        }
+        Ok(())
     }
 
     /// Fails unless etcd supports a rolling upgrade between two versions.
