@@ -112,6 +112,35 @@ fn last_look_waits_for_a_moved_pod_to_fail() {
 }
 
 #[test]
+fn last_look_obeys_settings_that_need_the_play() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("shop"));
+    let ignored =
+        "health_ignore: \"{{ lookup('file', playbook_dir ~ '/ignored.txt').splitlines() }}\"";
+    let user = with(&cluster.user(), ignored).file("ignored.txt", "test/*\n");
+    user.arg("init").run();
+    let started = Breakpoint::new(&user);
+    let play = "- hosts: w1\n  gather_facts: false\n  vars: {verify_settle: 3600}\n  tasks:\n";
+    let tasks = format!(
+        "- import_tasks: tasks/baseline.yml\n{}\n- import_tasks: tasks/end.yml\n",
+        started.task().trim()
+    );
+    let user = user.file("site.yml", play.to_owned() + &textwrap::indent(&tasks, "    "));
+
+    let mut run = user.args("site.yml -v").start();
+    started.wait(&mut run);
+    cluster.deploy(App::new("moved"));
+    started.release();
+    run.wait_for_message("waiting until the last pod has run for 3600 seconds");
+    run.kill();
+
+    // No task of the resumed run renders them again.
+    let mut run = user.args("resume -v --break-lock=always").start();
+    run.wait_for_message("waiting until the last pod has run for 3600 seconds");
+    run.kill();
+}
+
+#[test]
 fn job_may_leave_its_service_behind_if_it_succeeds() {
     let cluster = Cluster::start();
     for (name, end, code) in [("report", Hold::Finished, 0), ("import", Hold::Failed, 2)] {

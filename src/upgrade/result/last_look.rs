@@ -1,28 +1,28 @@
 //! The last look at the cluster: its versions, and its health compared with the baseline, which it then renews or closes.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-use serde::Deserialize;
 
 use super::ProcedureRun;
-use crate::actions::Session;
+use crate::actions::{Failure, Session};
 use crate::events::Event;
 use crate::journal::Access;
 use crate::kubernetes::health::{Baseline, Comparison, Demands, Survey, Unhealthy, recovery};
 use crate::kubernetes::run_result::Verdict;
 use crate::kubernetes::versions::{NodeVersions, Versions};
 use crate::kubernetes::{Api, ApiError};
-use crate::template::{self, Scope};
 use crate::upgrade::cluster::procedure::{Procedure, Purpose};
 use crate::upgrade::cluster::{Clusters, baseline};
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::precheck::{Id, Ignore};
 use crate::upgrade::report::Look;
 use crate::upgrade::verify::health::failure;
+use crate::upgrade::verify::verification::settings::Settings;
 use crate::upgrade::verify::verification::{Verification, with_misplaced};
-use kup_host::module_utils::args::{Flag, Number, TextList};
+use crate::vars::TaskLayers;
 
 /// Time for a look that only informs.
 const BRIEF: Duration = Duration::from_secs(20);
@@ -53,35 +53,31 @@ pub(super) struct LastLook {
     pub failure: Option<String>,
 }
 
-/// The settings of the playbooks that the look obeys.
-#[derive(Default, Deserialize)]
-struct Settings {
-    ignored: TextList,
-    findings: TextList,
-    timeout: Number,
-    extends: Flag,
-    settle: Number,
-    exercises: Flag,
-}
-
-const SETTINGS: &str = "{'ignored': health_ignore, 'findings': precheck_ignore, 'timeout': ready_timeout, \
-    'extends': 'ready_timeout' in kup_play_defaults, 'settle': verify_settle, 'exercises': node_test}";
-
 pub(super) async fn take(run: &ProcedureRun, session: &Session, role: Role) -> LastLook {
+    if !role.decides && !role.stores {
+        return LastLook::default();
+    }
+    let (settings, findings) = match settings(run, session) {
+        Ok(settings) => settings,
+        Err(error) => {
+            tracing::debug!(%error, "cannot take the last look");
+            let failure = format!(
+                "the cluster is not verified: {error}\nhint: correct that setting, and run kup-play verify"
+            );
+            return LastLook { look: None, failure: role.decides.then_some(failure) };
+        }
+    };
+
     let clusters = Clusters::from_session(session);
     let look = async {
         let api = clusters.known_api().await;
         let api = api.ok_or_else(|| ApiError::Other("no task has connected to it".to_owned()))?;
         if role.decides {
-            return look(run, session, &api, role).await;
+            return look(run, session, &api, role, &settings, &findings).await;
         }
         api.ready().await?;
-        look(run, session, &api.with_end(Instant::now() + BRIEF), role).await
+        look(run, session, &api.with_end(Instant::now() + BRIEF), role, &settings, &findings).await
     };
-    if !role.decides && !role.stores {
-        return LastLook::default();
-    }
-
     look.await.unwrap_or_else(|error| {
         tracing::debug!(%error, "cannot take the last look");
         let failure = format!(
@@ -96,18 +92,18 @@ async fn look(
     session: &Session,
     api: &Api,
     role: Role,
+    settings: &Settings,
+    findings: &[Ignore],
 ) -> Result<LastLook, ApiError> {
     let clusters = Clusters::from_session(session);
-    let settings = settings(run, session).unwrap_or_default();
     let mut demands = clusters.demands(api).await?;
     demands.start.take_if(|_| !role.has_disturbed);
-    demands.ignored.extend(settings.ignored.0);
-    let findings = Ignore::from_names(&settings.findings.0).unwrap_or_default();
-    demands.accepted.extend(Ignore::patterns(&findings, Id::StillBroken));
+    demands.ignored.extend_from_slice(&settings.health_ignore.0);
+    demands.accepted.extend(Ignore::patterns(findings, Id::StillBroken));
 
     let options = recovery::Options {
-        timeout: if role.decides { settings.timeout.seconds() } else { Duration::ZERO },
-        extends: role.decides && settings.extends.0,
+        timeout: if role.decides { settings.ready_timeout.seconds() } else { Duration::ZERO },
+        extends: role.decides && settings.extends_timeout,
         accepts_rollouts: matches!(
             run.purpose(),
             Purpose::Upgrade { upgrades_kubelets: false, .. }
@@ -122,9 +118,9 @@ async fn look(
         api,
         demands: &demands,
         options,
-        settle: settings.settle.seconds(),
+        settle: settings.verify_settle.seconds(),
         // `verify` has tested each node, and compares only with an upgrade that is still open.
-        exercises: settings.exercises.0 && (!role.only_verifies || !demands.reach().is_empty()),
+        exercises: settings.node_test.0 && (!role.only_verifies || !demands.reach().is_empty()),
         is_restored: run.supervisor.has_restored(),
         progress: &progress,
     };
@@ -162,11 +158,14 @@ fn first_host(session: &Session) -> String {
     session.hosts.group(CONTROL_PLANES).into_iter().next().unwrap_or_default()
 }
 
-fn settings(run: &ProcedureRun, session: &Session) -> Option<Settings> {
-    let scope: std::sync::Arc<dyn Scope> =
-        std::sync::Arc::new(run.variables.host_scope(&first_host(session))?);
-    let values = run.variables.templar().evaluate(SETTINGS, None, &scope).ok()?;
-    serde_json::from_value(template::to_json(&values).ok()?).ok()
+fn settings(run: &ProcedureRun, session: &Session) -> Result<(Settings, Vec<Ignore>), Failure> {
+    let scope = run.variables.host_scope(&first_host(session));
+    let scope =
+        scope.unwrap_or_else(|| run.variables.play_scope(&Arc::default(), &TaskLayers::default()));
+
+    let settings = run.supervisor.verification().complete(&scope)?;
+    let findings = Ignore::from_names(&settings.precheck_ignore.0).map_err(Failure::new)?;
+    Ok((settings, findings))
 }
 
 /// Returns the versions of the inventory's hosts. Other nodes, such as those with Windows, are not a part of any run.

@@ -23,6 +23,8 @@ use crate::upgrade::declarations;
 use crate::upgrade::plan::action::UpgradePlan;
 use crate::upgrade::playbooks::copies;
 use crate::upgrade::playbooks::current::CurrentFiles;
+use crate::upgrade::verify::health::K8sHealth;
+use crate::upgrade::verify::verification::settings::GivenSettings;
 use crate::vars::{StateVariable, TaskScope, node_of};
 use kup_host::module_utils::protection::Status;
 use kup_host::module_utils::{Proof, Protection, args};
@@ -99,6 +101,7 @@ pub(super) struct SharedState(Arc<Mutex<State>>);
 pub(super) struct State {
     pub run: RunState,
     protections: Protections,
+    verification: GivenSettings,
     /// The run's state as a value, until it changes.
     common: Option<Value>,
 }
@@ -117,7 +120,12 @@ impl SharedState {
 
 impl State {
     fn new(run: RunState) -> Self {
-        Self { run, protections: Protections::default(), common: None }
+        Self {
+            run,
+            protections: Protections::default(),
+            verification: GivenSettings::default(),
+            common: None,
+        }
     }
 }
 
@@ -157,6 +165,11 @@ impl RunSupervisor {
     /// Returns the health from before the run's first change.
     pub(crate) fn start_health(&self) -> Option<Health> {
         self.state.lock().run.baseline.as_ref().map(|start| start.health.clone())
+    }
+
+    /// Returns the settings of the verification, as far as tasks have rendered them.
+    pub(crate) fn verification(&self) -> GivenSettings {
+        self.state.lock().verification.clone()
     }
 
     fn with_state(files: CurrentFiles, run: RunState) -> Self {
@@ -248,8 +261,14 @@ impl Supervisor for RunSupervisor {
     }
 
     fn changes(&self, call: &Call<'_>, proofs: Vec<Proof>) -> Result<Vec<Json>, Failure> {
-        changes::from_proofs(call, proofs)
-            .map_err(|error| Failure::new(format!("{}: {}", call.module, error.message())))
+        let mut changes = changes::from_proofs(call, proofs)
+            .map_err(|error| Failure::new(format!("{}: {}", call.module, error.message())))?;
+        if call.module == K8sHealth::DECLARATION.name {
+            let first = node::control_planes(call.scope).into_iter().next();
+            let given = GivenSettings::from_task(call.scope, first.as_deref())?;
+            changes.extend((!given.is_empty()).then(|| json!(given)));
+        }
+        Ok(changes)
     }
 
     fn apply(&self, change: &Json) -> Result<(), serde_json::Error> {
@@ -265,6 +284,10 @@ impl Supervisor for RunSupervisor {
             protection = change.get("protection").map(ToString::to_string),
             "changed the state"
         );
+        if let Ok(given) = GivenSettings::deserialize(change) {
+            state.verification.extend(given);
+            return Ok(());
+        }
         match Change::deserialize(change)? {
             Change::Protection(evidence) => state.protections.record(&evidence),
             Change::BackedUp(host) => state.protections.backed_up.extend([host]),
@@ -283,7 +306,8 @@ impl Supervisor for RunSupervisor {
 
     fn begin_round(&self) {
         let mut state = self.state.lock();
-        *state = State::new(state.run.next_round());
+        let verification = std::mem::take(&mut state.verification);
+        *state = State { verification, ..State::new(state.run.next_round()) };
     }
 }
 

@@ -4,6 +4,7 @@
 mod exercise;
 mod freshness;
 mod node_membership;
+pub(crate) mod settings;
 mod stale_state;
 
 use std::time::Duration;
