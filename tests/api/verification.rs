@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-use crate::cluster::{App, Breakpoint, Cluster, Hold, Hosts, Kind};
+use crate::cluster::{App, Breakpoint, Cluster, Hold, Hosts, Kind, wait};
 use crate::support::run::Run;
 use crate::support::test::Test;
 use crate::support::versions::{new, old};
@@ -127,7 +127,7 @@ fn last_look_obeys_settings_that_need_the_play() {
     );
     let user = user.file("site.yml", play.to_owned() + &textwrap::indent(&tasks, "    "));
 
-    let mut run = user.args("site.yml -v").start();
+    let mut run = user.args("site.yml -v --journal").start();
     started.wait(&mut run);
     cluster.deploy(App::new("moved"));
     started.release();
@@ -135,9 +135,53 @@ fn last_look_obeys_settings_that_need_the_play() {
     run.kill();
 
     // No task of the resumed run renders them again.
-    let mut run = user.args("resume -v --break-lock=always").start();
+    let mut run = user.arg("resume").start();
     run.wait_for_message("waiting until the last pod has run for 3600 seconds");
     run.kill();
+}
+
+/// Creates the pod of a custom resource, as its operator would.
+fn deploy_with_operator(cluster: &Cluster, name: &'static str) {
+    let kind = Kind("example.com/v1", "Database");
+    cluster.apply(&json!({"apiVersion": kind.0, "kind": kind.1, "metadata": {"name": name}}));
+    let uid = cluster.get(kind, name)["metadata"]["uid"].take();
+
+    let mut pod = App::new(name).pinned_to("w2").template();
+    (pod["apiVersion"], pod["kind"]) = (json!("v1"), json!("Pod"));
+    pod["metadata"]["name"] = json!(format!("{name}-0"));
+    pod["metadata"]["ownerReferences"] = json!([{"apiVersion": kind.0, "kind": kind.1, "name": name, "uid": uid, "controller": true}]);
+    cluster.apply(&pod);
+    cluster.wait_for_pods(name, 1);
+}
+
+/// Lets the only pod of an app stay down after a crash.
+fn crash_loop(cluster: &Cluster, app: &str) {
+    cluster.hold(app, Hold::Unready);
+    wait::until("an unready pod", || !cluster.pod(app).is_ready);
+    crash(cluster, app, 0, 1);
+}
+
+#[test]
+fn pod_of_an_operator_must_not_begin_to_crash() {
+    let cluster = Cluster::start();
+    cluster.define(Kind("example.com/v1", "Database"));
+    for name in ["db", "flaky"] {
+        deploy_with_operator(&cluster, name);
+    }
+    crash_loop(&cluster, "flaky");
+    let user = with(&cluster.user(), "ready_timeout: 10");
+
+    let run = maintain(&user, "w1", || {
+        deploy_with_operator(&cluster, "new");
+        for name in ["flaky", "new", "db"] {
+            crash_loop(&cluster, name);
+        }
+    });
+
+    let output = run.exits_with(2);
+    output.assert_message(&format!(
+        "1 object was healthy before and is not any more: default/database.example.com/db: in pod default/db-0, {CRASHED}"
+    ));
 }
 
 #[test]

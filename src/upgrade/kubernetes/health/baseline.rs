@@ -275,6 +275,7 @@ impl Health {
             return;
         };
         census.keep_assignments(earlier, now, broken);
+        census.keep_stable_pods(earlier);
 
         // The upgrade can be the reason why pods keep crashing now.
         self.unstable.retain(|workload, _| !earlier.has_workload(workload));

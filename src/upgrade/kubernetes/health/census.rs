@@ -3,8 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::pods::keeps_crashing;
 use super::services::Services;
 use super::{Revisions, Survey, Unhealthy, checks};
 use crate::daemon_sets::{Assignment, Fate};
@@ -21,6 +23,9 @@ const LISTED: usize = 5;
 pub(super) struct Census {
     /// Number of pods that each workload wants.
     replicas: BTreeMap<Fingerprint, i64>,
+    /// Number of pods that were ready and did not keep crashing, for each other controller, by its name as an object.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    stable: BTreeMap<Fingerprint, i64>,
     /// Services that select a workload.
     services: BTreeSet<Fingerprint>,
     /// Services whose pods finish by themselves, such as that of a Spark driver.
@@ -44,12 +49,20 @@ impl Census {
                 workload.wanted_pods();
         }
 
+        let now = Timestamp::now();
+        let mut stable = BTreeMap::new();
+        for (controller, pods) in survey.of_other_controllers(pods) {
+            let working = pods.iter().filter(|pod| pod.is_available() && !keeps_crashing(pod, now));
+            stable.insert(Fingerprint::new(&controller), working.map(|_| 1).sum());
+        }
+
         let services = Services::new(objects);
         let fingerprints =
             |names: BTreeSet<String>| names.iter().map(|name| Fingerprint::new(name)).collect();
         let name = |node: &Node| node.name().to_owned();
         Self {
             replicas,
+            stable,
             revisions: checks::revisions(&objects.workloads),
             services: fingerprints(services.with_workloads()),
             of_jobs: fingerprints(services.of_jobs(pods)),
@@ -64,6 +77,17 @@ impl Census {
 
     pub(super) fn has_workload(&self, name: &str) -> bool {
         self.replicas.contains_key(&Fingerprint::new(name))
+    }
+
+    pub(super) fn stable_pods(&self, controller: &str) -> i64 {
+        self.stable.get(&Fingerprint::new(controller)).copied().unwrap_or(0)
+    }
+
+    /// Keeps the earlier number of stable pods for the controllers that have fewer now: the upgrade can be the reason.
+    pub(super) fn keep_stable_pods(&mut self, before: &Self) {
+        for (controller, now) in &mut self.stable {
+            *now = before.stable.get(controller).map_or(*now, |then| *then.max(now));
+        }
     }
 
     /// Returns whether a workload has got another pod template since then.

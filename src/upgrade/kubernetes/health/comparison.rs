@@ -72,7 +72,9 @@ impl Demands {
         }
 
         let pods = pod::all_briefly(api).await?;
-        survey.add_crashes(&pods, since, &self.changed, Timestamp::now());
+        let now = Timestamp::now();
+        survey.add_crashes(&pods, since, &self.changed, now);
+        survey.add_crashes_of_others(&pods, since, &self.changed, now);
         survey.add_finished_jobs(&pods);
         survey.add_obstacles(&pods);
         Ok(survey)
@@ -232,7 +234,12 @@ impl<'a> Judge<'a> {
     }
 
     fn was_no_better(&self, now: &Unhealthy) -> bool {
-        let Health { lost, unstable, .. } = self.before;
+        let Health { lost, unstable, census, .. } = self.before;
+        if now.is_other_controller {
+            let then = census.as_ref().map_or(0, |census| census.stable_pods(&now.object));
+            return now.pods.is_some_and(|pods| pods.ready >= then);
+        }
+
         let had_no_basis = !now.workloads.is_empty()
             && now.workloads.iter().all(|(workload, wanted)| {
                 lost.contains(workload) || unstable.get(workload) >= Some(wanted)

@@ -1,6 +1,6 @@
 //! Pods that are ready between two crashes. They count as missing until they have stayed up.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
@@ -27,7 +27,72 @@ fn crash_since<'a>(
     counts.then_some(crash)
 }
 
+fn describe(crash: &Crash) -> String {
+    let Crash { container, exit_code, .. } = crash;
+    format!(
+        "container {container} has crashed with exit code {exit_code}, and has not stayed up since"
+    )
+}
+
+/// Returns `NAMESPACE/KIND.GROUP/NAME` of a pod's controller. The pod has only the singular of the kind.
+fn controller_name(pod: &Pod) -> Option<String> {
+    let owner = pod.metadata.controller()?;
+    let group = owner.api_version.split_once('/').map(|(group, _)| format!(".{group}"));
+    let kind = owner.kind.to_lowercase() + &group.unwrap_or_default();
+    Some(pod.workload()?.replacen('/', &format!("/{kind}/"), 1))
+}
+
 impl Survey {
+    /// Groups the long-lived pods whose controller is not among the workloads, such as those of an operator, by that controller.
+    pub(super) fn of_other_controllers<'a>(
+        &self,
+        pods: &'a [Pod],
+    ) -> BTreeMap<String, Vec<&'a Pod>> {
+        let workloads = self.objects.workloads.iter();
+        let known: BTreeSet<_> = workloads.map(|workload| workload.metadata.short_name()).collect();
+        let is_known = |pod: &Pod| {
+            pod.metadata.controller().is_some_and(|owner| owner.api_version == "apps/v1")
+                && pod.workload().is_some_and(|workload| known.contains(&workload))
+        };
+
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for pod in
+            pods.iter().filter(|pod| pod.is_long_lived() && !pod.is_finished() && !is_known(pod))
+        {
+            if let Some(controller) = controller_name(pod) {
+                groups.entry(controller).or_default().push(pod);
+            }
+        }
+        groups
+    }
+
+    /// Adds the other controllers that have a pod which has crashed since a time.
+    pub(super) fn add_crashes_of_others(
+        &mut self,
+        pods: &[Pod],
+        since: Timestamp,
+        changed: &BTreeMap<String, Timestamp>,
+        now: Timestamp,
+    ) {
+        for (object, pods) in self.of_other_controllers(pods) {
+            let (mut first, mut counts) = (None, Pods { ready: 0, wanted: 0 });
+            for pod in &pods {
+                let crash = crash_since(pod, since, changed, now);
+                first = first.or(crash.map(|crash| (pod, crash)));
+                counts.ready += i64::from(crash.is_none() && pod.is_available());
+                counts.wanted += 1;
+            }
+
+            let Some((pod, crash)) = first else { continue };
+            self.health.unhealthy.push(Unhealthy {
+                pods: Some(counts),
+                is_other_controller: true,
+                is_on_probation: pods.iter().all(|pod| pod.is_available()),
+                ..Unhealthy::new(object, format!("in pod {}, {}", pod.name(), describe(crash)))
+            });
+        }
+    }
+
     /// Counts the pods that have crashed since a time as not ready, and names the crash as the reason.
     pub(super) fn add_crashes(
         &mut self,
@@ -55,10 +120,7 @@ impl Survey {
             let object = checks::object_name(&workload.kind.resource(), &workload.metadata);
             let unhealthy = &mut self.health.unhealthy;
 
-            let Crash { container, exit_code, .. } = crash;
-            let cause = format!(
-                "container {container} has crashed with exit code {exit_code}, and has not stayed up since"
-            );
+            let cause = describe(crash);
             let ready = (workload.ready_pods() - seem_ready).max(0);
             let pods = (seem_ready > 0).then(|| Pods { ready, wanted: workload.wanted_pods() });
             match unhealthy.iter_mut().find(|one| one.object == object) {

@@ -72,6 +72,9 @@ pub struct Unhealthy {
     /// True for a DaemonSet that no longer selects some nodes.
     #[serde(skip)]
     has_lost_nodes: bool,
+    /// True for a controller that is known only from its pods, such as the custom resource of an operator.
+    #[serde(skip)]
+    is_other_controller: bool,
     /// True for a workload whose pods are all ready, and only have to stay up after a crash.
     #[serde(skip)]
     pub is_on_probation: bool,

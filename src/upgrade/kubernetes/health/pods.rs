@@ -33,13 +33,13 @@ pub(super) async fn on_dead_nodes(api: &Api) -> Result<BTreeMap<String, i64>, Ap
 
 /// Counts the pods of each workload that are ready now, but keep crashing.
 pub(super) fn unstable(pods: &[Pod], now: Timestamp) -> BTreeMap<String, i64> {
+    count(pods.iter().filter(|pod| pod.is_available() && keeps_crashing(pod, now)))
+}
+
+pub(super) fn keeps_crashing(pod: &Pod, now: Timestamp) -> bool {
     // One that crashes more often than the probation lasts would never pass it.
-    let crashes_often =
-        |pod: &Pod| pod.recent_crash(now).is_some_and(|crash| crash.lasted() < pod::PROBATION);
-    count(
-        pods.iter()
-            .filter(|pod| pod.is_available() && (pod.is_unstable(now) || crashes_often(pod))),
-    )
+    pod.is_unstable(now)
+        || pod.recent_crash(now).is_some_and(|crash| crash.lasted() < pod::PROBATION)
 }
 
 fn count<'a>(pods: impl Iterator<Item = &'a Pod>) -> BTreeMap<String, i64> {
