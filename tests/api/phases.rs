@@ -22,14 +22,16 @@ fn five_playbooks_say_what_they_did_and_what_comes_next() {
 
     assert_summary(
         &user.args("upgrade.yml --tags backup"),
-        &["The backup of"],
-        &["The upgrade", "Show why"],
+        &["The backup of", "kup-play precheck"],
+        &["The upgrade", "Show why", "upgrade-cp"],
     );
     assert_summary(
         &user.arg("backup.yml"),
-        &["The backup of", "kup-play upgrade-cp.yml"],
-        &["to undo"],
+        &["The backup of", "kup-play precheck"],
+        &["to undo", "upgrade-cp"],
     );
+    let checked = to("upgrade.yml").args("--tags precheck,backup");
+    assert_summary(&checked, &["kup-play upgrade.yml --tags upgrade-cp -e kube_version=1."], &[]);
     assert_summary(
         &to("upgrade-cp.yml"),
         &["The upgrade of the control plane", &cp1, "kup-play upgrade-worker.yml"],

@@ -128,12 +128,19 @@ impl RunReport {
             _ => return None,
         };
 
-        let version = self.to.as_deref().or(self.requested.as_deref()).unwrap_or("minor");
-        let variable = format!(" -e kube_version={version}");
+        let version = self.to.as_deref().or(self.requested.as_deref());
+        let [to, variable] = [" --to ", " -e kube_version="]
+            .map(|option| version.map_or_else(String::new, |version| format!("{option}{version}")));
+        // That phase has neither a precheck nor a prompt.
+        let is_unchecked = phase == CONTROL_PLANE_TAG && !self.evidence.has(Topic::Findings);
         let words = match &self.selection {
             Selection::All => return None,
+            _ if is_unchecked => {
+                let words = format!("precheck{to}");
+                return Some(self.step(&words, "checks whether the cluster can be upgraded"));
+            }
             Selection::Tags { command, .. } if command == "upgrade" => {
-                format!("upgrade --to {version} --tags {phase}")
+                format!("upgrade{to} --tags {phase}")
             }
             Selection::Tags { command, .. } => format!("{command} --tags {phase}{variable}"),
             Selection::Playbook { directory, .. } => {
