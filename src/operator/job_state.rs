@@ -53,6 +53,8 @@ pub(super) enum State {
     Failed(String),
     /// The pod was stopped, evicted or lost; the run can be resumed.
     Interrupted,
+    /// The run has obeyed `kup-play stop`.
+    Stopped,
     /// The pod has found that only root can use the volume, with this reason, and has done nothing.
     NeedsRoot(String),
 }
@@ -155,6 +157,9 @@ fn from_objects(job: &Workload, pods: &[PodDetail]) -> State {
     let Some(pod) = pods.iter().max_by_key(|pod| pod.metadata.creation_timestamp) else {
         return State::Interrupted;
     };
+    if result(pod).is_some_and(|result| result.end == End::Stopped) {
+        return State::Stopped;
+    }
     let ended = pod.state().and_then(|state| state.terminated.as_ref());
     let code = ended.map(|ended| ended.exit_code);
     let is_stopped =

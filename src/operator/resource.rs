@@ -274,6 +274,9 @@ pub(crate) struct UpgradeRun {
     pub node: Option<String>,
     /// Node that the next pod must not use, because it is to be drained.
     pub avoid: Option<String>,
+    /// True after `kup-play stop`, until `spec.paused` has been true.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stopped: bool,
     /// Generation of the spec, and the version or channel, with which it has started.
     pub generation: i64,
     /// The spec with which it has started, until it ends: changes apply to the next run. It has the version that earlier waves

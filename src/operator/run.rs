@@ -84,6 +84,17 @@ impl Operator {
         let state = job_state::read(&self.api, upgrade, name).await?;
         // The API is unavailable while its server is upgraded.
         let nodes = self.observe(upgrade, status).await.unwrap_or_default();
+        // The status remembers a stop, because a drain can delete the pod that tells of it. `spec.paused` takes its place.
+        if let Some(run) = &mut status.run {
+            run.stopped = !is_paused && (run.stopped || state == State::Stopped);
+            if run.stopped {
+                status.set(
+                    Phase::Paused,
+                    "stopped by kup-play stop; to continue, set spec.paused to true, and then to false",
+                );
+                return Ok(IDLE);
+            }
+        }
         match state {
             State::Missing if is_paused => {
                 status.set(Phase::Paused, "continues when spec.paused is false");

@@ -144,6 +144,43 @@ async fn killed_operator_continues_at_every_request() {
 }
 
 #[tokio::test]
+async fn stopped_run_waits_until_it_is_paused_and_continued() {
+    let cluster = Cluster::new();
+    cluster.apply("prod", json!({}));
+    cluster.settle("prod").await;
+    let end = |end: &str| {
+        let job = cluster.jobs().remove(0);
+        cluster.put_pod(&job, "Failed", 99);
+        let pod = format!("{PODS}/{}-x", job.rsplit('/').next().expect("a name"));
+        let result = json!({"work": "upgrade", "end": end, "left": [], "health": "not_verified"});
+        cluster.change(&pod, |pod| {
+            pod["status"]["containerStatuses"][0]["state"]["terminated"]["message"] =
+                result.to_string().into();
+        });
+        pod
+    };
+    let state = async || {
+        let status = cluster.settle("prod").await;
+        let jobs = cluster.jobs().into_iter().filter_map(|job| job.chars().next_back());
+        format!("{} {}", status["phase"].as_str().expect("a phase"), jobs.collect::<String>())
+    };
+
+    end("interrupted");
+    assert_eq!(state().await, "Running 2");
+    let pod = end("stopped");
+    assert_eq!(state().await, "Paused 2");
+
+    cluster.delete(&pod);
+    cluster.apply("prod", json!({"version": "1.37"}));
+    assert_eq!(state().await, "Paused 2");
+
+    cluster.apply("prod", json!({"paused": true}));
+    assert_eq!(state().await, "Paused 2");
+    cluster.apply("prod", json!({}));
+    assert_eq!(state().await, "Running 3");
+}
+
+#[tokio::test]
 async fn two_operators_create_one_job() {
     let cluster = Cluster::new();
     cluster.apply("prod", json!({}));

@@ -362,6 +362,9 @@ spec:
                     format: date-time
                     nullable: true
                     type: string
+                  stopped:
+                    description: True after `kup-play stop`, until `spec.paused` has been true.
+                    type: boolean
                   succeeded:
                     description: True if it succeeded.
                     nullable: true
