@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufRead, BufReader, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -22,6 +22,7 @@ use crate::kubernetes::run_result::Verdict;
 use crate::upgrade::options::OPERATOR_RUN;
 use crate::upgrade::report::RunReport;
 use kup_host::hinted;
+use kup_host::private_directory::{self, Own};
 
 /// Exit status of a pod that cannot use its volume without being root.
 pub(super) const NEEDS_ROOT: u8 = 77;
@@ -168,7 +169,7 @@ impl Log {
         let path =
             directory.join(format!("{}.log", run.split('-').take(2).collect::<Vec<_>>().join("-")));
         let open = || {
-            fs::DirBuilder::new().recursive(true).mode(0o700).create(&directory)?;
+            private_directory::create(&directory, Own::Files(&["/*.log"]))?;
             let mut file =
                 OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(&path)?;
             io::copy(&mut file, &mut io::stdout()).map(|_| file)

@@ -37,13 +37,25 @@ fn variables_are_announced_and_backups_stay_out_of_git() {
 
     user.args("backup").run();
     user.args("backup -e backup_dir=kept/20260301T100000Z").run();
+    let parts = "
+        - {etcd_snapshot: {state: copied, dest: parts/etcd.db}, become: true}
+        - {etcd_snapshot: {state: copied, dest: parts/etcd.db}, become: true}
+        - k8s_export: {dest: parts/export}
+        - k8s_export: {dest: parts/export}";
+    user.env("KUP_PLAY_STATE_DIR", user.path("parts/state"))
+        .tasks("cp1", parts)
+        .arg("--journal")
+        .run();
     // The files belong to the user without privileges.
     let git = user
         .file("kept/notes", "")
+        .file("parts/etcd.db.md", "")
         .file("../home/.gitconfig", "[safe]\ndirectory = *\n")
         .program("git");
     git.args("init -q").run();
-    git.args("status --short -uall kept").stdout("?? kept/notes\n").run();
+    git.args("status --short -uall kept parts")
+        .stdout("?? kept/notes\n?? parts/etcd.db.md\n")
+        .run();
 }
 
 #[test]

@@ -11,6 +11,7 @@ pub mod lists;
 pub mod module_utils;
 pub mod modules;
 pub mod paths;
+pub mod private_directory;
 pub mod python_regex;
 pub mod python_text;
 pub mod quantity;

@@ -1,13 +1,15 @@
 //! Directory with the journals of all runs.
 
-use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::FlockOperation;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
+
+use kup_host::private_directory::{self, Own};
 
 use super::record::{FileHash, Record, Start};
 use super::writer::sync_directory;
@@ -109,10 +111,7 @@ impl Store {
     pub fn create(&self, mut start: Start) -> io::Result<Recording> {
         let id = new_id();
         let directory = self.directory.join(&id);
-        DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(&directory)
+        private_directory::create(&directory, Own::Files(&[&format!("/{FILE}*")]))
             .map_err(|error| unwritable(&directory, &error))?;
         // The journal gets its final name only after the first record, so that a run killed before
         // that leaves no journal.
@@ -182,7 +181,8 @@ impl Store {
         };
         for entry in entries {
             let entry = entry?;
-            if entry.file_name().to_string_lossy().starts_with("journal.jsonl")
+            let name = entry.file_name();
+            if (name == private_directory::IGNORE || name.to_string_lossy().starts_with(FILE))
                 && !entry.file_type()?.is_dir()
             {
                 std::fs::remove_file(entry.path())?;

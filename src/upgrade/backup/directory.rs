@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use jiff::{Timestamp, ToSpan};
 use kup_host::format::{Format, Newer};
 use kup_host::paths;
+use kup_host::private_directory::{self, Own};
 use kup_node::deletion::{BACKUP_BEGUN, FINAL_BACKUP, Stored};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -191,8 +192,7 @@ fn create(wanted: &Path, begun: &Begun, now: &Cluster, is_whole: bool) -> io::Re
             }
             _ => continue,
         }
-        fs::create_dir_all(&path)?;
-        keep_out_of_git(&path)?;
+        create_directory(&path)?;
         let mut mark = NamedTempFile::new_in(&path)?;
         mark.write_all(&serde_json::to_vec(begun)?)?;
         mark.as_file().sync_all()?;
@@ -206,15 +206,13 @@ fn create(wanted: &Path, begun: &Begun, now: &Cluster, is_whole: bool) -> io::Re
     Err(io::Error::other("too many directories with names like this one have a backup"))
 }
 
-fn keep_out_of_git(backup: &Path) -> io::Result<()> {
-    let parent = backup.parent().unwrap_or(backup);
-    if time_of(backup).is_some() {
-        return git::ignore_dated(parent);
-    }
+fn create_directory(backup: &Path) -> io::Result<()> {
     // The backup of an upgrade is ignored with the one of its result, and is deleted with it.
-    let is_within =
-        backup.ends_with(FINAL_BACKUP) && !matches!(Backup::read(parent), Ok(Backup::None));
-    if is_within { Ok(()) } else { git::ignore_files(backup) }
+    let parent = backup.parent().unwrap_or(backup);
+    if backup.ends_with(FINAL_BACKUP) && !matches!(Backup::read(parent), Ok(Backup::None)) {
+        return private_directory::create(backup, Own::Part);
+    }
+    git::create_backup(backup)
 }
 
 /// Deletes a backup. If this is interrupted, the rest counts as incomplete.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 use sha2::Sha256;
 
+use super::snapshot_file::SnapshotFile;
 use crate::actions::{
     Action, Context, Declaration, Error, Failure, Milestone, Outcome, fetch, output,
 };
@@ -24,7 +25,8 @@ pub(crate) struct EtcdSnapshot {
     /// Operation to perform.
     state: State,
     /// Destination on this machine, required for the state copied. The file has mode 0600; its
-    /// SHA-256 checksum is stored next to it in a file with the suffix `.sha256`.
+    /// SHA-256 checksum is stored next to it in a file with the suffix `.sha256`, and git ignores both. Only a snapshot of
+    /// the same cluster and version is replaced; any other file is kept as `TIME-NAME`.
     dest: Option<String>,
     /// Path of the snapshot on the host, for the states checked and restored.
     path: Option<String>,
@@ -92,9 +94,12 @@ impl Action for EtcdSnapshot {
             return Ok(outcome.with_proofs(checked.map(|sha256| CheckedSnapshot { sha256 }.into())));
         };
         let Snapshot { path: source, sha256, revision, .. } = output::parse(&outcome.result)?;
-        fetch::download(context, Path::new(&source), &dest).await?;
-        let failed = |error: std::io::Error| Error::failed(format!("{}: {error}", dest.display()));
-        let copied = digest_of::<Sha256>(&dest).map_err(failed)?;
+        let failed = |error: std::io::Error| {
+            Error::failed(format!("cannot write {} on this machine: {error}", dest.display()))
+        };
+        let download = SnapshotFile(&dest).prepare().map_err(failed)?;
+        fetch::download(context, Path::new(&source), &download).await?;
+        let copied = digest_of::<Sha256>(&download).map_err(failed)?;
         if copied != sha256 {
             return Err(Failure::new(format!(
                 "{} is corrupt: its SHA-256 is {copied}, but the snapshot has {sha256}",
@@ -102,9 +107,9 @@ impl Action for EtcdSnapshot {
             ))
             .into());
         }
-        let name = dest.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-        let checksum_file = dest.with_file_name(format!("{name}.sha256"));
-        std::fs::write(checksum_file, format!("{sha256}  {name}\n")).map_err(failed)?;
+        if let Some(kept) = SnapshotFile(&dest).store(download, &sha256).map_err(failed)? {
+            context.urgent(format!("the earlier {} is kept as {}", dest.display(), kept.display()));
+        }
         let backup = Milestone::Backup {
             directory: dest.parent().unwrap_or(&dest).display().to_string(),
             sha256: Some(sha256),

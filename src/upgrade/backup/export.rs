@@ -4,6 +4,7 @@ use kup_host::paths;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::git;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Part, Repeat,
 };
@@ -17,7 +18,7 @@ use kup_host::module_utils::{SchemaOf, schema_of};
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sExport {
     /// Directory on this machine, which must be empty or contain a previous export. Only the
-    /// current user can read its files.
+    /// current user can read its files, and git ignores them.
     dest: String,
     /// Include Secrets. Default: true.
     #[serde(default = "Flag::yes")]
@@ -54,6 +55,8 @@ impl Action for K8sExport {
         let options = export::Options {
             secrets: self.secrets.0,
             skips_unconvertible: self.skip_unconvertible.0,
+            is_in_backup: dest.ends_with("resources")
+                && dest.parent().is_some_and(git::is_open_backup),
         };
         let exported = export::export(&api, &dest, options, context.cluster_name()).await?;
 

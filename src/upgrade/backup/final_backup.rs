@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::encryption::BackupEncryption;
 use super::etcd_snapshot::EtcdSnapshot;
-use super::{HOST_FILES, NO_CONTROL_PLANE, SNAPSHOT, check, host};
+use super::{HOST_FILES, NO_CONTROL_PLANE, SNAPSHOT, check, git, host};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Part, Repeat,
 };
@@ -68,6 +68,9 @@ impl Action for FinalBackup {
 impl FinalBackup {
     async fn make(&self, context: &Context, directory: &Path) -> Result<(), Error> {
         delete(directory)?;
+        // The run may have left out the first backup.
+        let first = directory.parent().unwrap_or(directory);
+        git::create_backup(first).map_err(|error| cannot("create", first, &error))?;
         let Roles { control_planes, workers } = usual_roles(context);
         let hosts = [control_planes.clone(), context.session.hosts.within_limit(workers)].concat();
         host::store_all(context, &hosts, directory, &self.paths.0).await;
@@ -79,7 +82,8 @@ impl FinalBackup {
         // The export comes last, because its description makes the directory a backup.
         let api = cluster::api(context).await?;
         // The first backup of the run has warned about such kinds.
-        let options = export::Options { secrets: true, skips_unconvertible: true };
+        let options =
+            export::Options { secrets: true, skips_unconvertible: true, is_in_backup: true };
         export::export(&api, &directory.join("resources"), options, context.cluster_name()).await?;
 
         let backup = directory.to_owned();

@@ -1,7 +1,5 @@
 //! Module `backup_host`: stores the present files of a host in a backup.
 
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use base64::Engine;
@@ -9,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::{HOST_DESCRIPTION, HOST_FILES};
+use super::{HOST_DESCRIPTION, HOST_FILES, git};
 use crate::actions::call::on_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Part, Repeat,
@@ -18,6 +16,7 @@ use crate::events::Event;
 use kup_host::module_utils::args::TextList;
 use kup_host::module_utils::files::{cannot, write_private};
 use kup_host::paths;
+use kup_host::private_directory::{self, Own, pattern_for};
 use kup_node::recovery_host::{Packed, RecoveryHost};
 
 /// Copies the files with which a new installation becomes this node again to this machine, as `files.tar.gz`, and describes the
@@ -90,8 +89,11 @@ async fn store(
         |error: &dyn std::error::Error| Error::failed(format!("cannot store the files: {error}"));
     let archive = STANDARD.decode(archive).map_err(|error| invalid(&error))?;
     let description = serde_json::to_vec_pretty(&description).map_err(|error| invalid(&error))?;
-    let created = DirBuilder::new().recursive(true).mode(0o700).create(directory);
-    created.map_err(|error| cannot("create", directory, &error))?;
+    let patterns = [&*pattern_for(HOST_DESCRIPTION), &*pattern_for(HOST_FILES)];
+    let is_in_backup = directory.parent().is_some_and(git::is_open_backup);
+    let own = if is_in_backup { Own::Part } else { Own::Files(&patterns) };
+    private_directory::create(directory, own)
+        .map_err(|error| cannot("create", directory, &error))?;
 
     // The archive comes last, so that it is never there without its description.
     write_private(&directory.join(HOST_DESCRIPTION), &mut description.as_slice())?;

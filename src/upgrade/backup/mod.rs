@@ -14,6 +14,7 @@ pub(crate) mod missing_hosts;
 pub(crate) mod restore;
 pub(crate) mod retention;
 pub(crate) mod safety_snapshot;
+mod snapshot_file;
 
 /// Files of a backup: the snapshot of etcd, and its SHA-256.
 pub(crate) const SNAPSHOT: &str = "etcd-snapshot.db";

@@ -1,13 +1,16 @@
 //! Decrypted copies of backups, which exist only as long as their run.
 
-use std::fs::{self, DirBuilder, File, TryLockError};
+use std::fs::{self, File, TryLockError};
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
 use crate::journal;
+use kup_host::private_directory::{self, Own};
+
+/// Name of the directory with all copies.
+const NAME: &str = "decrypted";
 
 /// A private directory that is deleted when this is dropped.
 pub(crate) struct DecryptedCopy {
@@ -23,7 +26,7 @@ impl DecryptedCopy {
     }
 
     fn new_in(root: &Path) -> io::Result<Self> {
-        DirBuilder::new().recursive(true).mode(0o700).create(root)?;
+        private_directory::create(root, Own::Series(&format!("/{NAME}/")))?;
         // No other run deletes the directory before it is locked.
         let all = File::open(root)?;
         all.lock()?;
@@ -66,7 +69,7 @@ fn delete_abandoned_in(root: &Path) -> io::Result<()> {
 }
 
 fn root() -> io::Result<PathBuf> {
-    Ok(journal::state_directory()?.join("decrypted"))
+    Ok(journal::state_directory()?.join(NAME))
 }
 
 #[cfg(test)]

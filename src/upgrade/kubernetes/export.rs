@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::Write;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use futures::stream::{StreamExt, TryStreamExt};
@@ -17,6 +17,7 @@ use super::objects::FullMeta;
 use super::{Api, ApiError, Query};
 use kup_host::format::Unreadable;
 use kup_host::module_utils::files::hex;
+use kup_host::private_directory::{self, IGNORE, Own, pattern_for};
 use kup_host::yaml;
 use kup_node::deletion::{EXPORT_BEGUN, Stored};
 
@@ -33,6 +34,8 @@ pub struct Options {
     pub secrets: bool,
     /// Leave out the kinds whose conversion webhook fails.
     pub skips_unconvertible: bool,
+    /// Whether the directory is a part of a backup, which git ignores already.
+    pub is_in_backup: bool,
 }
 
 /// Result of an export.
@@ -65,6 +68,11 @@ pub async fn export(
 ) -> Result<Exported, ApiError> {
     let cluster = Cluster { name, ..Cluster::read(api).await? };
     remove_previous(directory, &cluster)?;
+    let patterns = [&*pattern_for(CLUSTER), &*pattern_for(EXPORT_BEGUN), "/*/*/*.yaml"];
+    let own = if options.is_in_backup { Own::Part } else { Own::Files(&patterns) };
+    private_directory::create(directory, own)
+        .map_err(|error| ApiError::Other(format!("{}: {error}", directory.display())))?;
+
     let exported = objects(api, directory, options).await?;
     let text = serde_json::to_vec_pretty(&cluster).map_err(|e| ApiError::Other(e.to_string()))?;
     let directory = directory.to_owned();
@@ -112,7 +120,12 @@ fn remove_previous(directory: &Path, cluster: &Cluster) -> Result<(), ApiError> 
         deleted.map_err(|error| {
             ApiError::Other(format!("cannot delete the previous export: {error}"))
         })?;
-    } else if fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some()) {
+    } else if fs::read_dir(directory)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .any(|entry| entry.file_name() != IGNORE)
+    {
         return Err(refused("the directory is neither empty nor a previous export"));
     }
     write_private(&marker, cluster.uid.as_bytes())
@@ -230,7 +243,7 @@ pub fn name_in(directory: &Path, file: &Path, text: &str) -> String {
 fn write_private(path: &Path, bytes: &[u8]) -> Result<(), ApiError> {
     let failed = |error: std::io::Error| ApiError::Other(format!("{}: {error}", path.display()));
     let place = path.parent().unwrap_or(Path::new("."));
-    fs::DirBuilder::new().recursive(true).mode(0o700).create(place).map_err(failed)?;
+    private_directory::create(place, Own::Part).map_err(failed)?;
     let mut file = fs::OpenOptions::new()
         .write(true)
         .create(true)

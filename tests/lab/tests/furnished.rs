@@ -106,7 +106,8 @@ fn full_disk_is_reported_and_leaves_no_partial_files() {
     user.program("mount").args("-t tmpfs -o size=1m none").arg(&full).run();
     let fetched =
         task(&format!("etcd_snapshot: {{state: copied, dest: {full}/etcd.db}}")).start().end();
-    let left = fs::read_dir(&full).expect("cannot list the directory").count();
+    let left = fs::read_dir(&full).expect("cannot list the directory").flatten();
+    let left = left.filter(|entry| entry.file_name() != ".gitignore").count();
     user.program("umount").arg(&full).run();
     assert_eq!((fetched.code, left), (Some(2), 0), "{fetched}");
     assert_has(&fetched, &["No space left on device", &full]);

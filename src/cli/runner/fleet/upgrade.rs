@@ -1,7 +1,7 @@
 //! `kup-play upgrade --clusters`: the plan, one prompt, the waves, and a table of the results.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -29,6 +29,7 @@ use crate::upgrade::options::{quoted, repeated_options};
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::waves::position::State;
 use crate::upgrade::waves::{self, Earlier, Obstacle, Versions};
+use kup_host::private_directory::{self, Own, pattern_for};
 use kup_host::version::Version;
 
 /// Interval at which the position of each upgrade is printed.
@@ -90,7 +91,11 @@ pub(crate) fn upgrade(directory: &Path, request: &Request) -> CommandResult {
 
     // A check keeps the logs of the last upgrade.
     let logs = directory.join(if request.is_check { "logs/check" } else { "logs" });
-    fs::create_dir_all(&logs).with_context(|| format!("cannot create {}", logs.display()))?;
+    let names = plan.members().map(|(_, member)| pattern_for(&log_name(&member.cluster.name)));
+    let names: Vec<_> = names.collect();
+    let patterns: Vec<_> = names.iter().map(String::as_str).collect();
+    private_directory::create(&logs, Own::Files(&patterns))
+        .with_context(|| format!("cannot create {}", logs.display()))?;
     let children = Children::new().context("cannot handle signals")?;
     let mut fleet = Fleet {
         plan: &plan,
@@ -124,6 +129,10 @@ fn repetition(plan: &Plan, request: &Request) -> String {
     let words: Vec<_> = words.map(|word| quoted(&word)).collect();
     let to = version.map(|version| format!(" --to {version}")).unwrap_or_default();
     format!("kup-play {}{to}{variables}", words.join(" "))
+}
+
+fn log_name(cluster: &str) -> String {
+    format!("{cluster}.log")
 }
 
 fn confirm() -> CommandResult {
@@ -328,7 +337,7 @@ impl<'a> Fleet<'a> {
     }
 
     fn log(&self, cluster: &str) -> PathBuf {
-        self.logs.join(format!("{cluster}.log"))
+        self.logs.join(log_name(cluster))
     }
 
     fn word_for(&self, ended: &Ended) -> &'static str {

@@ -1,6 +1,5 @@
 //! Module `cluster_settings`: the steps of a change of settings that concern the whole cluster.
 
-use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
 use schemars::JsonSchema;
@@ -22,6 +21,7 @@ use kup_host::module_utils::Milestone;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::files::write_private;
 use kup_host::module_utils::{Needs, needs_nothing};
+use kup_host::private_directory::{self, Own, pattern_for};
 use kup_node::edits::Edit;
 use kup_node::settings_host::SettingsHost;
 use kup_node::trial_host::TrialHost;
@@ -105,7 +105,9 @@ async fn export(context: &Context, file: &str) -> Result<Outcome, Error> {
     }
     if !context.check {
         let directory = Path::new(file).parent().unwrap_or(Path::new("."));
-        let created = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory);
+        let pattern =
+            pattern_for(&Path::new(file).file_name().unwrap_or_default().to_string_lossy());
+        let created = private_directory::create(directory, Own::Files(&[&pattern]));
         created.map_err(|error| {
             Error::failed(format!("cannot create {}: {error}", directory.display()))
         })?;
