@@ -12,7 +12,7 @@ argument_specs:
         description: Inventory group with the hosts of the new cluster, control plane nodes first.
       bluegreen_dir:
         type: path
-        default: "{{ inventory_dir | default(kup_play_dir) }}/bluegreen"
+        default: "{{ inventory_dir | default(kup_play_dir) }}/{{ kup_play_hidden.bluegreen | default('bluegreen') }}"
         description: Directory on this machine for the exported objects.
       bluegreen_secrets:
         type: bool

@@ -48,7 +48,8 @@ impl DirectoryEntry {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let lowercase = name.to_lowercase();
         let extensions: Vec<_> = lowercase.split('.').skip(1).collect();
-        if name.starts_with(".git") {
+        let is_own = name.strip_prefix('.').is_some_and(|name| DIRECTORIES.contains(&name));
+        if is_own || name.starts_with(".git") {
             return Self::Support;
         }
         if name.starts_with('.') {

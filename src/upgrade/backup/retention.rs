@@ -16,14 +16,15 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::upgrade::cluster::lock;
-use crate::upgrade::inventory::own_files::time_of;
+use crate::upgrade::inventory::own_files::{backup_roots, time_of};
 
 /// Deletes the oldest backups of the cluster in a directory, and those that are incomplete or lack a host if they are older
 /// than those that are kept. Backups of other clusters, and those that do not tell their cluster, neither count nor are deleted.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct OldBackups {
-    /// Directory on this machine that contains one subdirectory per backup, with a time as its name.
+    /// Directory on this machine that contains one subdirectory per backup, with a time as its name. `backups` and
+    /// `.backups` next to each other count as one.
     path: String,
     /// Number of complete backups to keep; 0: all.
     keep: Number,
@@ -66,10 +67,14 @@ impl Action for OldBackups {
 
 /// Returns the backups of a cluster to delete, oldest first.
 fn old(directory: &Path, uid: &str, keep: usize) -> io::Result<Vec<PathBuf>> {
-    let entries = match fs::read_dir(directory) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries?,
-    };
+    let mut entries = Vec::new();
+    for root in backup_roots(directory) {
+        match fs::read_dir(root) {
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            found => entries.extend(found?),
+        }
+    }
+
     let mut own = Vec::new();
     for entry in entries {
         let path = entry?.path();
@@ -98,7 +103,8 @@ mod tests {
     fn only_backups_of_the_same_cluster_count() {
         let root = tempfile::tempdir().expect("a directory");
         let put = |name: &str, file: &str, uid: &str| {
-            let path = root.path().join(name).join(file);
+            let directory = if name < "20260105" { "backups" } else { ".backups" };
+            let path = root.path().join(directory).join(name).join(file);
             fs::create_dir_all(path.parent().expect("a directory")).expect("made");
             let text = format!(
                 r#"{{"at": "", "uid": "{uid}", "name": "", "hosts": [], "version": "", "nodes": [], "served": []}}"#
@@ -114,7 +120,7 @@ mod tests {
         put("20260107T000000Z", "resources/cluster.json", "a");
         put("20260107T000000Z-mine", "resources/cluster.json", "a");
         let old = |uid, keep| -> Vec<String> {
-            let old = old(root.path(), uid, keep).expect("backups");
+            let old = old(&root.path().join(".backups"), uid, keep).expect("backups");
             old.iter()
                 .map(|path| path.file_name().expect("a name").to_string_lossy()[6..8].to_owned())
                 .collect()

@@ -1,7 +1,7 @@
 //! The files that kup-play keeps next to an inventory. In a directory of inventories, they are skipped.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
@@ -22,7 +22,9 @@ pub(crate) const MOMENTS: [&str; 6] = [
     "on_failure",
 ];
 /// Default names of the directories that runs write to.
-const WRITTEN: [&str; 3] = ["backups", "bluegreen", "rehearsals"];
+pub(crate) const BACKUPS: &str = "backups";
+pub(crate) const EXPORTS: &str = "bluegreen";
+const WRITTEN: [&str; 3] = [BACKUPS, EXPORTS, "rehearsals"];
 /// Files that only backups and exports have.
 const MARKS: [&str; 5] = [
     BACKUP_BEGUN,
@@ -39,12 +41,26 @@ pub(crate) fn time_of(directory: &Path) -> Option<Timestamp> {
     (time.strftime(BACKUP_NAME).to_string() == name).then_some(time)
 }
 
+/// Returns the name that a directory has where Ansible would otherwise read it as an inventory.
+pub(crate) fn hidden(name: &str) -> String {
+    format!(".{name}")
+}
+
+/// Returns a directory of backups, and the one that runs with the other form of its name have used.
+pub(crate) fn backup_roots(root: &Path) -> Vec<PathBuf> {
+    let names = [BACKUPS.to_owned(), hidden(BACKUPS)];
+    if names.iter().any(|name| root.ends_with(name)) {
+        names.map(|name| root.with_file_name(name)).into()
+    } else {
+        vec![root.to_owned()]
+    }
+}
+
 /// Returns whether a directory has hooks, a backup or an export, or nothing but such directories.
 pub(super) fn is_own(path: &Path) -> bool {
     let Ok(entries) = fs::read_dir(path) else { return false };
     let has = |name: &str| path.join(name).is_file();
-    let is_export =
-        path.parent().is_some_and(|parent| parent.ends_with("bluegreen")) && has(CLUSTER);
+    let is_export = path.parent().is_some_and(|parent| parent.ends_with(EXPORTS)) && has(CLUSTER);
     let has_hook = |moment: &str| has(&format!("{moment}.yml")) || has(&format!("{moment}.yaml"));
     if time_of(path).is_some()
         || is_export

@@ -70,6 +70,7 @@ pub(crate) fn check(prepared: &mut Prepared, copy: Option<&Copy>) -> Result<(), 
     warnings.extend(settings.conflicts());
     warnings.extend(settings.unapplied(used));
     settings.replace_foreign(used);
+    settings.hide_directories();
     let checked = settings.check_all(used, copy, &mut warnings);
     checked.map_err(|error| LoadError::from(error).with_code(exit_code::OPTIONS))?;
     add_ignored(&settings);

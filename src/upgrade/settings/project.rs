@@ -9,6 +9,7 @@ use crate::engine::UsedSettings;
 use crate::inventory::Reading;
 use crate::source::{Error, Yaml};
 use crate::upgrade::declarations;
+use crate::upgrade::inventory::own_files::{BACKUPS, EXPORTS, hidden};
 use crate::upgrade::precheck::few;
 use crate::vars::node_of;
 use kup_host::paths;
@@ -16,6 +17,8 @@ use kup_host::paths;
 /// Group that Kubespray adds during its runs, and in whose variables its users keep the cluster's settings.
 const KUBESPRAY_GROUP: &str = "k8s_cluster";
 const PATCHES: &str = "kubeadm_patches";
+/// Variable from which the defaults take the hidden names of directories.
+const HIDDEN: &str = "kup_play_hidden";
 
 /// Returns whether a value has the meaning of Kubespray's variable of the same name: the patches themselves.
 pub(super) fn is_foreign(setting: &UserSetting) -> bool {
@@ -58,20 +61,40 @@ impl Settings<'_> {
         (!names.is_empty()).then(|| Error::new(text).with_help(help).to_string())
     }
 
-    /// Returns a warning if Ansible would read the run's backup as a part of the inventory.
+    /// Gives the defaults of `backup_root` and `bluegreen_dir` names that Ansible skips, if it would read the usual ones.
+    pub(super) fn hide_directories(&self) {
+        let Some(host) = self.hosts.first() else { return };
+        let read = [BACKUPS, EXPORTS]
+            .into_iter()
+            .filter(|name| self.entry_in_inventory(&self.next_to_inventory(name, host)).is_some());
+
+        let names: Map<_, _> = read.map(|name| (name.to_owned(), json!(hidden(name)))).collect();
+        if !names.is_empty() {
+            self.prepared.manager.impose(&Map::from_iter([(HIDDEN.to_owned(), names.into())]));
+        }
+    }
+
+    /// Returns the entry through which Ansible would read a path as a part of the run's inventory, or of that in `ansible.cfg`.
+    pub(super) fn entry_in_inventory(&self, path: &Path) -> Option<String> {
+        let path = std::path::absolute(path).ok()?;
+        let config = &self.prepared.settings.config;
+        let reading = Reading::from_config(config).ok()?;
+
+        let given = self.prepared.settings.inventory.iter().filter_map(|source| absolute(source));
+        given.chain(config.paths("DEFAULT_HOST_LIST")).find_map(|directory| {
+            let below = path.strip_prefix(directory).ok()?;
+            let is_read = !below.iter().any(|name| reading.ignores(Path::new(name)));
+            below.iter().next().filter(|_| is_read).map(|name| name.to_string_lossy().into_owned())
+        })
+    }
+
+    /// Returns a warning if the user has chosen a place for the run's backup that Ansible would read as a part of the inventory.
     pub(super) fn backup_in_inventory(&self, used: &UsedSettings) -> Option<String> {
         let host = self.hosts.first().filter(|_| used.contains("backup_keep"))?;
         let backups = self.path("backup_dir", host).or_else(|| self.path("backup_root", host))?;
         let backups = absolute(&backups)?;
-        let reading = Reading::from_config(&self.prepared.settings.config).ok()?;
 
-        let mut directories =
-            self.prepared.settings.inventory.iter().filter_map(|source| absolute(source));
-        let name = directories.find_map(|directory| {
-            let below = backups.strip_prefix(directory).ok()?;
-            let is_read = !below.iter().any(|name| reading.ignores(Path::new(name)));
-            below.iter().next().filter(|_| is_read).map(|name| name.to_string_lossy().into_owned())
-        })?;
+        let name = self.entry_in_inventory(&backups)?;
         let text = format!(
             "Ansible will read the backups in {} as inventories; kup-play skips them",
             backups.display()

@@ -9,6 +9,7 @@ use super::Settings;
 use crate::engine::Prepared;
 use crate::inventory::DirectoryEntry;
 use crate::upgrade::declarations;
+use crate::upgrade::inventory::own_files::{BACKUPS, hidden};
 use crate::vars::node_of;
 use kup_host::paths;
 
@@ -43,12 +44,16 @@ pub(crate) fn isolate(prepared: &Prepared) -> Option<String> {
     }
     left_out.extend(settings.is_set("notifications").then_some("notifications"));
 
+    let mut backups = directory.join(BACKUPS);
+    if settings.entry_in_inventory(&backups).is_some() {
+        backups.set_file_name(hidden(BACKUPS));
+    }
     if is_shared("backup_root") {
-        imposed.insert("backup_root".to_owned(), json!(directory.join("backups")));
+        imposed.insert("backup_root".to_owned(), json!(backups));
     }
     if settings.is_set("backup_dir") && is_shared("backup_dir") {
         let name = jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ").to_string();
-        imposed.insert("backup_dir".to_owned(), json!(directory.join("backups").join(name)));
+        imposed.insert("backup_dir".to_owned(), json!(backups.join(name)));
     }
     imposed.insert("cluster_name".to_owned(), name_of(settings.path("kup_play_cluster", host)));
 
@@ -92,8 +97,9 @@ impl Settings<'_> {
             .flatten()
             .map(|entry| entry.path())
             .filter(|path| *path != file);
-        let is_shared = others.any(|path| is_inventory(&path) || path.ends_with("backups"))
-            || backup.is_none_or(|backup| backup.starts_with(home));
+        let is_shared = others.any(|path| {
+            is_inventory(&path) || path.ends_with(BACKUPS) || path.ends_with(hidden(BACKUPS))
+        }) || backup.is_none_or(|backup| backup.starts_with(home));
         (!is_shared).then(|| home.to_owned())
     }
 
