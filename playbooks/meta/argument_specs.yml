@@ -722,9 +722,11 @@ argument_specs:
     options:
       backup_root:
         type: path
-        default: "{{ inventory_dir | default(kup_play_dir) }}/backups"
+        default: "{{ inventory_dir | default(kup_play_dir) }}/{{ kup_play_hidden.backups | default('backups') }}"
         feeds: [precheck.backup_dir, rollback_plan.backups]
-        description: Directory of the backups on this machine; each run has a subdirectory.
+        description: >-
+          Directory of the backups on this machine; each run has a subdirectory. The default is `.backups` within
+          [an inventory that is a directory](../guides/existing-project.md#an-inventory-that-is-a-directory).
       backup_dir:
         type: path
         default: "{{ backup_root }}/{{ lookup('pipe', 'date -u +%Y%m%dT%H%M%SZ') }}"

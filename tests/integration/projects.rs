@@ -69,15 +69,41 @@ fn own_files_in_an_inventory_directory_are_skipped() {
 }
 
 #[test]
-fn backup_into_the_inventory_is_announced_with_its_remedy() {
+fn chosen_backup_root_in_the_inventory_is_announced_with_its_remedy() {
     let remedy = "inventory_ignore_patterns = ^backups$";
     let warns =
         |test: &Test, words: &str| test.args(words).start().end().unwrapped().contains(remedy);
 
     let test = project();
+    assert!(!warns(&test, "backup -i prod"));
+
+    let test = test.file("prod/group_vars/all.yml", "backup_root: prod/backups\n");
     assert!(warns(&test, "backup -i prod") && !warns(&test, "backup -i prod --list-hosts"));
     assert!(!warns(&test, "backup -i prod/hosts") && !warns(&test, "verify -i prod"));
     assert!(!warns(&test.file("ansible.cfg", format!("[defaults]\n{remedy}\n")), "backup -i prod"));
+}
+
+#[test]
+fn default_directories_are_hidden_only_where_ansible_reads_an_inventory() {
+    let playbook = "# kup-play: backup.yml
+- hosts: kube_control_plane
+  gather_facts: false
+  tasks:
+    - debug: {msg: 'in {{ backup_root | basename }} and {{ bluegreen_dir | basename }}.'}
+";
+    for (inventory, config, expected) in [
+        ("prod/hosts", "", "in backups and bluegreen."),
+        ("prod", "", "in .backups and .bluegreen."),
+        ("prod/hosts", "inventory = prod", "in .backups and .bluegreen."),
+        ("prod", "inventory_ignore_patterns = ^backups$", "in backups and .bluegreen."),
+    ] {
+        let test = project().file("ansible.cfg", format!("[defaults]\n{config}\n"));
+        test.file("site.yml", playbook)
+            .args("site.yml -i")
+            .arg(inventory)
+            .stdout_contains(expected)
+            .run();
+    }
 }
 
 #[test]
