@@ -111,9 +111,8 @@ impl ProcedureRun {
         let has_touched =
             |report: &RunReport| report.has_touched_nodes() || !report.api_outages.is_empty();
         // A resumed run does not repeat its comparison with the baseline.
-        let had_compared = clusters.is_resumed
-            && self.start().is_some()
-            && report.is_some_and(|report| report.has_listed_health);
+        let had_compared =
+            self.start().is_some() && report.is_some_and(|report| report.has_listed_health);
         let has_disturbed = memory.has_compared
             || had_compared
             || self.supervisor.has_restored()
