@@ -3,6 +3,7 @@
 
 mod agent;
 mod faults;
+mod lock_files;
 mod modules;
 mod objects;
 mod pause;

@@ -66,6 +66,7 @@ impl Script {
         let arguments = Json::Object(request.arguments.clone());
         let before = host.clone();
         let mut outcome = match request.module.as_str() {
+            "cluster_lock" if self.has_lock_files() => self.cluster_lock(name, arguments)?,
             "host_state" => self.host_state(name, host, &arguments)?,
             "kube_images" => {
                 let images = vec!["pause:3.10".to_owned()];
