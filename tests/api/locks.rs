@@ -1,9 +1,9 @@
-//! The cluster lock as a Lease. Hosts of this tier cannot write the lock file.
+//! The cluster lock: the Lease, and the files on scripted hosts.
 
 use serde_json::json;
 
 use crate::budgets::blocked_cluster;
-use crate::cluster::{Breakpoint, Cluster, Kind, LOCK, wait};
+use crate::cluster::{Breakpoint, Cluster, Kind, LOCK, Mode, wait};
 use crate::cordons::start_until_cordon;
 use crate::drains::DRAIN;
 use crate::support::journal::records;
@@ -85,6 +85,38 @@ fn holder_stops_when_lock_is_taken_by_force() {
     cluster.allow_evictions("web");
     forced.exits_with(0).assert_message("by force");
     cluster.assert_restored();
+}
+
+#[test]
+fn runs_without_the_api_meet_in_any_order_of_hosts() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "cp2"]);
+    hosts.enable_lock_files();
+    let (first, second) = (hosts.user(&cluster), hosts.user(&cluster));
+    let inventory = second.read("inventory");
+    let mut lines: Vec<_> = inventory.lines().collect();
+    lines.swap(1, 2);
+    let lock = "- {lock_cluster: , become: true}\n";
+    let second = second.file("inventory", lines.join("\n")).tasks("cp2", lock);
+    let proxy = cluster.proxy(Mode::Disconnect);
+
+    let locked = Breakpoint::new(&first);
+    let tasks = format!("{lock}{}", locked.task());
+    let mut holder = first.through(&proxy).tasks("cp1", &tasks).start();
+    locked.wait(&mut holder);
+    second.through(&proxy).code(4).run().assert_message("has held the lock since");
+
+    // A host that is off at the end of a run keeps its file, which locks nobody out once it has expired.
+    hosts.set_cut("cp2", true);
+    locked.release();
+    holder.exits_with(0).assert_no_message("cannot release");
+    hosts.set_cut("cp2", false);
+    let file = hosts.lock_file("cp2");
+    let text = std::fs::read(&file).expect("the file");
+    let mut left: serde_json::Value = serde_json::from_slice(&text).expect("JSON");
+    left["heartbeat"] = json!(0);
+    std::fs::write(&file, left.to_string()).expect("cannot write the file");
+    hosts.user(&cluster).tasks("cp1", lock).run().assert_no_message("took over");
+    assert!(!file.exists());
 }
 
 #[test]

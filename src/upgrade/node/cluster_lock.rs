@@ -1,5 +1,5 @@
-//! `cluster_lock`: a lock file for the cluster, used while its API is unavailable. It is on the
-//! first control plane, and all times in it are from that host's clock.
+//! `cluster_lock`: a lock file for the cluster, used while its API is unavailable. Each control
+//! plane node has one, and all times in it are from that host's clock.
 
 use std::fs;
 use std::os::unix::fs::OpenOptionsExt;

@@ -1,5 +1,4 @@
-//! Lock file on the first control plane node that answers, which protects the cluster while its
-//! API is unavailable.
+//! The lock file on one control plane node.
 
 use crate::actions::call::parse_response;
 use crate::actions::{Error, Outcome, Remote};

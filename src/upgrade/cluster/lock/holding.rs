@@ -1,4 +1,4 @@
-//! Cluster lock: a Lease in the cluster and a file on the first control plane node. Both are
+//! Cluster lock: a Lease in the cluster and files on the control plane nodes. Both are
 //! acquired if possible; one is sufficient to exclude other runs.
 
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use super::file::LockFile;
+use super::files::LockFiles;
 use super::{BreakLock, Guard, Refusal};
 use crate::actions::{Context, Error};
 use crate::events::Event;
@@ -40,7 +40,7 @@ pub(super) struct HeldLock {
 pub(super) struct LockParts {
     identity: String,
     api: Option<Api>,
-    file: Option<LockFile>,
+    files: LockFiles,
 }
 
 impl HeldLock {
@@ -54,7 +54,7 @@ impl HeldLock {
         self.parts.clone()
     }
 
-    /// Returns true if only the lock file is held, because the API did not respond.
+    /// Returns true if only the lock files are held, because the API did not respond.
     pub(super) fn is_without_api(&self) -> bool {
         self.parts.api.is_none()
     }
@@ -76,9 +76,9 @@ impl LockParts {
 
     /// Renews the components that are held. Returns false if another run has taken the lock.
     pub(super) async fn renew(&self) -> bool {
-        let Self { identity, api, file } = self;
+        let Self { identity, api, files } = self;
         // A component that does not respond in time is renewed with the next heartbeat.
-        let in_file = async { timeout(HEARTBEAT, file.as_ref()?.renew(identity)).await.ok()?.ok() };
+        let in_file = files.renew(identity, HEARTBEAT);
         let in_lease = async {
             timeout(HEARTBEAT, lease::renew(api.as_ref()?, &CLUSTER_LOCK, identity))
                 .await
@@ -101,18 +101,14 @@ impl LockParts {
 
     /// Releases the components that are held.
     pub(super) async fn release(&self) -> Result<(), String> {
-        let Self { identity, api, file } = self;
+        let Self { identity, api, files } = self;
         let late = |_| format!("no response within {} seconds", RELEASE.as_secs());
         let lease = async {
             let Some(api) = api else { return Ok(true) };
             let released = timeout(RELEASE, lease::release(api, &CLUSTER_LOCK, identity)).await;
             released.map_err(late)?.map_err(|error| error.to_string())
         };
-        let file = async {
-            let Some(file) = file else { return Ok(false) };
-            let released = timeout(RELEASE, file.release(identity)).await;
-            released.map_err(late)?.map_err(Error::message)
-        };
+        let file = async { files.release(identity, RELEASE).await.map_err(Error::message) };
         let (lease, file) = tokio::join!(lease, file);
         if let (Ok(false), Ok(true), Some(api)) = (&lease, &file, api) {
             // A restore of etcd has brought back the Lease of an earlier run.
@@ -139,19 +135,19 @@ async fn replace_and_release(api: &Api, identity: &str) -> Result<(), ApiError> 
     lease::release(api, &CLUSTER_LOCK, identity).await.map(drop)
 }
 
-/// Acquires the Lease and the lock file; `api` may be the reason why there is only the file. If neither
+/// Acquires the Lease and the lock files; `api` may be the reason why there are only the files. If neither
 /// can be acquired, a warning is printed and None is returned.
 pub(super) async fn acquire(
     guard: &Guard,
     api: Result<&Api, String>,
-    file: Option<LockFile>,
+    files: LockFiles,
     context: &Context,
 ) -> Result<Option<HeldLock>, Error> {
     let (api, why) = match api {
         Ok(api) => (Some(api.clone()), None),
         Err(why) => (None, Some(why)),
     };
-    let attempt = Arc::new(LockParts { identity: guard.identity(), api, file });
+    let attempt = Arc::new(LockParts { identity: guard.identity(), api, files });
     guard.attempts().push(attempt.clone());
     // If this future is dropped, the attempt remains in the list and is released at the end of the
     // run.
@@ -167,7 +163,7 @@ async fn try_acquire(
     context: &Context,
 ) -> Result<Option<HeldLock>, Error> {
     let identity = &wanted.identity;
-    let mut held = LockParts { identity: identity.clone(), api: None, file: None };
+    let mut held = LockParts { identity: identity.clone(), api: None, files: LockFiles::default() };
     let mut why_not: Vec<_> = why.into_iter().collect();
     let mut from = None;
     // The Lease comes first: a run that is refused has not written anything on a host, and a holder
@@ -185,10 +181,14 @@ async fn try_acquire(
             Err(why) => why_not.push(why),
         }
     }
-    if let Some(file) = &wanted.file {
-        let taken = file
-            .acquire(identity, |holder| can_take_over(guard, guard.run.break_lock, holder))
-            .await;
+    if !wanted.files.is_empty() {
+        let has_free_lease = held.api.is_some() && from.is_none();
+        let yields = |holder: &Holder| can_take_over(guard, guard.run.break_lock, holder);
+        let taken = wanted.files.acquire(identity, has_free_lease, yields).await;
+        let taken = taken.map(|(taken, files)| {
+            held.files = files;
+            taken
+        });
         let error = match taken {
             Ok(Acquisition::No(holder)) => Some(guard.refuse(refusal(&holder))),
             Err(Error::Failed(failure)) if failure.result.contains_key(NEWER) => {
@@ -198,7 +198,6 @@ async fn try_acquire(
                 if let Acquisition::From(holder) = taken {
                     from.get_or_insert(holder);
                 }
-                held.file = Some(file.clone());
                 None
             }
             // The next task of the procedure reports the cause.
@@ -222,7 +221,7 @@ async fn try_acquire(
             return Err(error);
         }
     }
-    if held.api.is_none() && held.file.is_none() {
+    if held.api.is_none() && held.files.is_empty() {
         // A host that is off is the reason for both.
         why_not.dedup_by(|later, first| first.ends_with(later.as_str()));
         let text = format!("cannot lock the cluster: {}", why_not.join("; "));
@@ -249,14 +248,14 @@ async fn try_acquire(
     Ok(Some(HeldLock { from, parts, heartbeat }))
 }
 
-/// Returns whether a resumed run still holds the lock file. Another holder of the Lease is then probably one that a restore
+/// Returns whether a resumed run still holds the lock files. Another holder of the Lease is then probably one that a restore
 /// of etcd has brought back, so it loses the Lease unless it renews it.
 async fn has_kept_file(guard: &Guard, wanted: &LockParts) -> bool {
-    let Some(file) = wanted.file.as_ref().filter(|_| !guard.run.had.is_empty()) else {
+    if guard.run.had.is_empty() {
         return false;
-    };
-    let holder = file.holder(&wanted.identity).await.ok().flatten();
-    holder.is_some_and(|holder| is_own_run(&holder, guard.run.journal.as_deref()))
+    }
+    let holders = wanted.files.holders(&wanted.identity).await;
+    holders.iter().flatten().any(|holder| is_own_run(holder, guard.run.journal.as_deref()))
 }
 
 /// Acquires the Lease and returns the previous holder, if the lock was taken over. The inner error

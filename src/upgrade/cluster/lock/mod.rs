@@ -2,6 +2,7 @@
 //! nodes that interrupted runs have left cordoned.
 
 mod file;
+mod files;
 mod holding;
 mod kubeconfig;
 mod previous_locks;
@@ -29,7 +30,7 @@ use crate::journal::{self, Access, Journal, Record};
 use crate::kubernetes::{Api, ApiError, kured, node};
 use crate::upgrade::cluster::activity::Activity;
 use crate::upgrade::cluster::{self, ClusterContext};
-use file::LockFile;
+use files::LockFiles;
 use holding::{HeldLock, LockParts};
 use kubeconfig::Relation;
 use previous_locks::PreviousLocks;
@@ -320,12 +321,12 @@ async fn enter_for(context: &Context, access: &Access) -> Result<String, Error> 
     };
     relation.check(context)?;
     if !entered.values().any(|known| known.uid == uid) {
-        let file = match relation {
-            Relation::Other(_) => None,
-            Relation::Same | Relation::Unknown => lock_file(context, access).await,
+        let files = match relation {
+            Relation::Other(_) => LockFiles::default(),
+            Relation::Same | Relation::Unknown => LockFiles::find(context, access).await,
         };
         // A cluster that was locked only with the lock file now gets its Lease too.
-        let taken = holding::acquire(guard, Ok(&api), file, context).await?;
+        let taken = holding::acquire(guard, Ok(&api), files, context).await?;
         let from = taken.as_ref().and_then(|held| held.from.clone());
         if let Some(held) = taken {
             guard.keep(held, access.clone(), uid);
@@ -376,8 +377,8 @@ pub(crate) async fn enter_restored(context: &Context) -> Result<(), Error> {
 }
 
 /// Locks a cluster like [`enter`] before a task changes its hosts. Such tasks also work without an
-/// API, while a cluster is being created or repaired. Then the file on the first control plane node
-/// serves as the lock, and the only error is a run that must stop. Without `needs_cluster`, it is no
+/// API, while a cluster is being created or repaired. Then the files on the control plane nodes
+/// serve as the lock, and the only error is a run that must stop. Without `needs_cluster`, it is no
 /// problem if the inventory has no control plane.
 pub(crate) async fn enter_hosts(context: &Context, needs_cluster: bool) -> Result<(), Failure> {
     let access = &context.access;
@@ -412,23 +413,18 @@ async fn enter_or_lock_file(context: &Context, access: &Access) -> Result<bool, 
     if let Some(text) = guard.refused() {
         return Err(Failure::new(text));
     }
-    let file = lock_file(context, access).await;
-    let held = holding::acquire(guard, Err(why.clone()), file, context).await;
+    let files = LockFiles::find(context, access).await;
+    let held = holding::acquire(guard, Err(why.clone()), files, context).await;
     if let Some(held) = held.map_err(|error| Failure::new(error.message()))? {
         // Before a cluster is created, nobody expects its API.
         if has_certificates(context, access).await {
-            let text = format!(
-                "locked the cluster only with a file on its first control plane node: {why}"
-            );
+            let text =
+                format!("locked the cluster only with files on its control plane nodes: {why}");
             guard.note(&context.session.events, text);
         }
         guard.keep(held, access.clone(), "");
     }
     Ok(false)
-}
-
-async fn lock_file(context: &Context, access: &Access) -> Option<LockFile> {
-    first_control_plane(context, access).await.map(LockFile::new)
 }
 
 /// Returns the first control plane node that answers, or else the first.
