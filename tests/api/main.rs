@@ -49,6 +49,7 @@ mod proxies;
 mod recreation;
 mod repairs;
 mod restore;
+mod resumes;
 mod reverts;
 mod rollbacks;
 mod scheduling;

@@ -5,17 +5,23 @@ use std::io::IsTerminal;
 use anyhow::{Context, Result, bail};
 use clap::{Parser, ValueEnum, ValueHint};
 use clap_complete::ArgValueCompleter;
+use serde::Deserialize;
 
 use crate::cli::error::CommandResult;
 use crate::cli::journals;
-use crate::cli::journals::unfinished_run;
+use crate::cli::journals::unfinished_run::{self, Choice};
 use crate::cli::options::completers;
 use crate::cli::options::extra_vars;
 use crate::cli::options::playbook::{LockOptions, Options as PlaybookOptions};
 use crate::cli::runner::{journal_start, playbook, resume_variables};
 use crate::engine::Prepared;
-use crate::journal::{self, Progress, Record, Recording, Start, State, Store, Unfinished};
+use crate::journal::{self, History, Progress, Record, Recording, Start, State, Store, Unfinished};
+use crate::upgrade::cluster::lock::Resumption;
+use crate::upgrade::report::RunReport;
+use crate::upgrade::state::pending_restore;
+use crate::vars::{Layer, node_of};
 use kup_host::hinted;
+use kup_host::module_utils::args::Flag;
 
 /// Resumes a run at the hosts and tasks where it stopped.
 #[derive(Debug, Parser)]
@@ -65,26 +71,24 @@ pub(super) enum InDoubt {
 }
 
 pub(super) fn run(options: Options) -> CommandResult {
-    let (mut resumed, recording) = prepare(&options)?;
-    resumed.is_resumed = true;
+    let (resumed, recording) = prepare(&options)?;
     playbook::run_with_journal(&resumed, |prepared| {
         continue_recording(recording, prepared, &options).map(Some)
     })
 }
 
 fn prepare(options: &Options) -> Result<(PlaybookOptions, Recording)> {
-    let run = match options.run.as_deref() {
-        Some(id) => journals::with_id(id)?,
+    let Choice { run, question } = match options.run.as_deref() {
+        Some(id) => Choice { run: journals::with_id(id)?, question: None },
         None => unfinished_run::find(&options.inventory, options.yes)?,
     };
-    if run.state != State::Finished {
-        unfinished_run::check_not_rolled_back(&run)?;
-    }
     let history = run.history?;
     if run.state == State::Finished {
         bail!("cannot resume run {}: it has finished", run.id);
     }
     let id = run.id;
+    let report = RunReport::before_end(&history, run.state, None);
+    unfinished_run::check_not_outdated(&id, &history, &report)?;
     match history.damage()? {
         Some(damage) if !options.damaged => bail!(hinted!(
             "cannot resume run {id}: {damage}\ntasks that these lines recorded would run again";
@@ -109,10 +113,38 @@ fn prepare(options: &Options) -> Result<(PlaybookOptions, Recording)> {
     resumed.common.extra_vars.extend(earlier.extra_vars.iter().chain(&options.extra_vars).cloned());
     resumed.lock = options.lock.clone();
     check_extra_vars(&start, options)?;
+    resumed.resumption = Some(resumption(&recording.history, &start, &report, options)?);
+
+    if let Some(question) = question {
+        unfinished_run::confirm(&question)?;
+    }
     for line in resume_variables::describe(earlier, &options.extra_vars)? {
         println!("{line}");
     }
     Ok((resumed, recording))
+}
+
+/// Returns what the run compares with the cluster before its first change.
+fn resumption(
+    history: &History,
+    start: &Start,
+    report: &RunReport,
+    options: &Options,
+) -> Result<Resumption> {
+    let first = extra_vars::parse_quietly(&start.extra_vars)?;
+    let given = extra_vars::parse_quietly(&options.extra_vars)?;
+    let restore = pending_restore(history, |name| is_on(&first, name), |name| is_on(&given, name));
+    Ok(Resumption {
+        since: start.at.parse().context("cannot read the time at which the run began")?,
+        fresh_command: report.fresh_start().command,
+        restore: restore.context("cannot read the journal of the run")?,
+    })
+}
+
+/// Returns whether extra variables set a setting to true.
+fn is_on(variables: &Layer, setting: &str) -> bool {
+    let value = variables.get(setting).and_then(node_of);
+    value.is_some_and(|node| matches!(Flag::deserialize(node.to_json()), Ok(Flag(true))))
 }
 
 /// Decides on tasks with an unknown result, and records that the run is resumed.

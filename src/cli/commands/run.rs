@@ -15,6 +15,7 @@ use crate::cli::runner::start;
 use crate::engine::{self, LoadError, Prepared};
 use crate::report::{Callback, OutputOptions};
 use crate::settings::Config;
+use crate::upgrade::cluster::Setup;
 
 /// Runs one task on the hosts of a pattern, as `ansible` does.
 #[derive(Debug, Parser)]
@@ -90,7 +91,8 @@ pub(super) fn run(options: Options) -> CommandResult {
     let nobody = list::first_hosts(&prepared).is_ok_and(|(hosts, _)| hosts.is_empty());
     let output = OutputOptions::from_config(&config).map_err(CommandError::new)?;
     let output = OutputOptions { callback: callback(&options, &config, output.callback), ..output };
-    let code = start::run(prepared, &config, &options.common, output, None, false, None)?;
+    let code =
+        start::run(prepared, &config, &options.common, output, None, false, Setup::default())?;
     if nobody {
         eprintln!("[WARNING]: No hosts matched, nothing to do");
     }

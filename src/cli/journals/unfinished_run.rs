@@ -16,9 +16,16 @@ use crate::upgrade::procedures::Procedure;
 use crate::upgrade::report::RunReport;
 use kup_host::hinted;
 
+/// A run to resume.
+pub(crate) struct Choice {
+    pub run: Summary,
+    /// Description of the run, if the user has yet to confirm the choice.
+    pub question: Option<String>,
+}
+
 /// Returns the latest unfinished run with this inventory. Without one, takes those with the default inventory, or else
-/// all, if they belong to one cluster. Asks on a terminal.
-pub(crate) fn find(inventory: &[String], yes: bool) -> Result<Summary> {
+/// all, if they belong to one cluster.
+pub(crate) fn find(inventory: &[String], yes: bool) -> Result<Choice> {
     let (mut all, mut running, mut replaced) = (Vec::new(), None, None);
     let mut last_finished = None;
     for run in Store::find()?.runs()? {
@@ -65,26 +72,31 @@ pub(crate) fn find(inventory: &[String], yes: bool) -> Result<Summary> {
     };
     let Ok(history) = &latest.history else {
         // The error says which version can read it.
-        return Ok(latest);
+        return Ok(Choice { run: latest, question: None });
     };
     let is_other =
         |run: &Summary| run.history.as_ref().is_ok_and(|other| !history.is_of_same_cluster(other));
     let asks = std::io::stdin().is_terminal() && !yes;
     if found.iter().any(is_other) {
         found.push(latest);
-        return choose(found, asks);
+        return choose(found, asks).map(|run| Choice { run, question: None });
     }
     let described = describe(&latest, history);
-    if asks && !is_yes(&prompt(&format!("{described}\nType yes to continue it: "))?) {
+    if !asks {
+        println!("{described}");
+    }
+    Ok(Choice { run: latest, question: asks.then_some(described) })
+}
+
+/// Fails unless the user confirms the run with this description.
+pub(crate) fn confirm(described: &str) -> Result<()> {
+    if !is_yes(&prompt(&format!("{described}\nType yes to continue it: "))?) {
         bail!(hinted!(
             "nothing was changed: not confirmed";
             hint: "name the run, or add --yes"
         ));
     }
-    if !asks {
-        println!("{described}");
-    }
-    Ok(latest)
+    Ok(())
 }
 
 /// Returns whether a run is that of a command which leaves nothing to continue, such as `verify`.
@@ -96,9 +108,16 @@ fn is_read_only(run: &Summary) -> bool {
     playbook.and_then(|path| path.file_name()?.to_str()).is_some_and(Procedure::is_read_only)
 }
 
-/// Fails if a run is an upgrade that a later run has rolled back: the results of its tasks no longer hold.
-pub(crate) fn check_not_rolled_back(run: &Summary) -> Result<()> {
-    let Ok(history) = &run.history else { return Ok(()) };
+/// Fails if the journals of this machine show that the results of a run's tasks do not hold any more. That needs neither a
+/// prompt nor a host; the resumed run asks the cluster before it takes the lock.
+pub(crate) fn check_not_outdated(id: &str, history: &History, report: &RunReport) -> Result<()> {
+    let fresh_command = report.fresh_start().command;
+    if let Some(outdated) = report.outdated.as_ref().filter(|outdated| outdated.is_final()) {
+        bail!(
+            hinted!("cannot resume run {id}: {outdated}"; hint: "{}", outdated.hint(&fresh_command))
+        );
+    }
+
     let store = Store::find()?;
     let is_rollback = |later: &Summary| {
         later.history.as_ref().is_ok_and(|other| {
@@ -106,11 +125,11 @@ pub(crate) fn check_not_rolled_back(run: &Summary) -> Result<()> {
         })
     };
 
-    let later = store.ids()?.into_iter().skip_while(|id| *id != run.id).skip(1);
+    let later = store.ids()?.into_iter().skip_while(|other| other != id).skip(1);
     match later.filter_map(|id| store.run(id).ok()).find(is_rollback) {
-        Some(rollback) if RunReport::new(run, history).is_upgrade() => bail!(hinted!(
-            "cannot resume run {}: run {} has rolled it back since", run.id, rollback.id;
-            hint: "start a new upgrade"
+        Some(rollback) if report.is_upgrade() => bail!(hinted!(
+            "cannot resume run {id}: run {} has rolled it back since", rollback.id;
+            hint: "start a new upgrade: {fresh_command}"
         )),
         _ => Ok(()),
     }

@@ -12,6 +12,7 @@ use super::completers;
 use super::trimmed_parser::TrimmedParser;
 use crate::kubernetes::health::FleetPlan;
 use crate::playbook::Overlay;
+use crate::upgrade::cluster::lock::Resumption;
 
 /// Heading of the help.
 const TASKS: &str = "Tasks";
@@ -74,10 +75,10 @@ pub(crate) struct Options {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_ansible: bool,
 
-    /// The options are those of an earlier run, which `resume` continues.
+    /// The earlier run that `resume` continues with these options.
     #[arg(skip)]
     #[serde(skip)]
-    pub is_resumed: bool,
+    pub resumption: Option<Resumption>,
 
     /// Name of the run in reports, if the command is that of a procedure.
     #[arg(skip)]
@@ -134,7 +135,7 @@ impl Options {
         Self {
             of_command: true,
             is_ansible: false,
-            is_resumed: false,
+            resumption: None,
             noun: None,
             words: None,
             to: None,

@@ -16,6 +16,7 @@ use crate::report::{Callback, OutputOptions};
 use crate::settings::{Config, Origin};
 use crate::source::suggest;
 use crate::upgrade;
+use crate::upgrade::cluster::Setup;
 use crate::upgrade::playbooks::copies::Copy;
 use crate::upgrade::playbooks::{builtin, packages};
 use crate::upgrade::result::ProcedureRun;
@@ -138,7 +139,7 @@ pub(super) fn execute(
         upgrade::settings::check(&mut prepared, copy.as_ref())?;
         if is_procedure(options, copy.as_ref()) && !options.is_ansible {
             // A run that has begun must be able to finish.
-            let refuses = !options.is_listing() && !options.is_resumed;
+            let refuses = !options.is_listing() && options.resumption.is_none();
             upgrade::settings::tags::check(&mut prepared, refuses)?;
         }
         if let Some(copy) = &copy {
@@ -191,7 +192,12 @@ pub(super) fn execute(
         fleet: options.fleet.clone(),
         is_check: common.check,
     });
-    let code = start::run(prepared, &config, common, output, notifier, is_rehearsal, procedure)?;
+    let setup = Setup {
+        procedure: procedure.map(|procedure| Arc::new(procedure) as _),
+        resumption: options.resumption.clone(),
+        ..Setup::default()
+    };
+    let code = start::run(prepared, &config, common, output, notifier, is_rehearsal, setup)?;
     Ok(Ended { code, id, supervisor })
 }
 

@@ -17,7 +17,6 @@ use crate::settings::Config;
 use crate::upgrade::cluster::Setup;
 use crate::upgrade::cluster::activity::Activity;
 use crate::upgrade::report::{NodeProgress, OverviewReporter, milestones};
-use crate::upgrade::result::ProcedureRun;
 
 /// Warning of a build that can only copy itself to hosts, and is linked with the C library of the machine
 /// that built it.
@@ -38,7 +37,7 @@ pub(crate) fn run(
     output: OutputOptions,
     additional: Option<Box<dyn Reporter>>,
     is_rehearsal: bool,
-    procedure: Option<ProcedureRun>,
+    setup: Setup,
 ) -> CommandResult<u8> {
     let mut config = config.clone();
     config.warnings.extend(output.warnings());
@@ -51,7 +50,8 @@ pub(crate) fn run(
 
     let mut reporters: Vec<Box<dyn Reporter>> = vec![Box::new(progress.clone())];
     if settings.output.callback == Callback::Own {
-        let has_summary = prepared.recording.is_some() && procedure.is_some() && !common.check;
+        let has_summary =
+            prepared.recording.is_some() && setup.procedure.is_some() && !common.check;
         let overview = OverviewReporter::start(&settings, progress, is_rehearsal, has_summary);
         reporters.push(Box::new(overview));
     } else if !std::io::stdout().is_terminal() {
@@ -64,8 +64,7 @@ pub(crate) fn run(
     if let Some(activity) = &activity {
         reporters.insert(0, Box::new(activity.clone()));
     }
-    let procedure = procedure.map(|procedure| Arc::new(procedure) as _);
-    prepared.settings.extension = Some(Arc::new(Setup { activity, procedure, ..Setup::default() }));
+    prepared.settings.extension = Some(Arc::new(Setup { activity, ..setup }));
     if common.timing {
         reporters.push(Box::new(TimingReporter::start()));
     }

@@ -14,7 +14,7 @@ use super::activity::Activity;
 use super::baseline::{self, RunBaseline};
 use super::connection::client_key;
 use super::control_planes::SilentHosts;
-use super::lock::{self, Guard, GuardedRun};
+use super::lock::{self, Guard, GuardedRun, Resumption};
 use super::membership::Membership;
 use super::node_names::KnownNames;
 use super::node_test::SurroundingsReader;
@@ -44,6 +44,8 @@ pub(crate) struct Setup {
     pub activity: Option<Activity>,
     /// None if the playbooks are the user's own.
     pub procedure: Option<Arc<dyn Procedure>>,
+    /// None unless the run is resumed.
+    pub resumption: Option<Resumption>,
 }
 
 #[derive(Default)]
@@ -84,6 +86,7 @@ impl StartExtension for Setup {
             break_lock: run.break_lock,
             had: run.history.locked.iter().cloned().collect(),
             clusters: run.history.clusters.clone(),
+            resumption: self.resumption.clone(),
         });
         let rebooting = run.progress.hosts_within(rebooting::MODULE);
         let is_resumed = !run.history.locked.is_empty();
@@ -184,6 +187,9 @@ impl Extension for Clusters {
         Box::pin(async move {
             // Packages and images may also be those of a host without Kubernetes.
             lock::enter_hosts(context, module.cluster != ClusterEffect::None).await?;
+            if lock::is_change(module) {
+                self.guard.begin_change().await;
+            }
             self.membership.take_first_look(&context.session).await;
             baseline::open_before(module, context).await;
             Ok(())

@@ -11,11 +11,17 @@ use crate::lease::{self, CLUSTER_LOCK, Holder, Observer};
 use crate::objects::lease::Lease;
 use crate::run_result::{self, RunResult};
 use crate::{Api, ApiError, ObjectPath};
+use kup_node::last_changes::LastChanges;
 
 static LAST_RUN: ObjectPath = ObjectPath::fixed(
     "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kup-play-last-run",
 );
 
+static CHANGES: ObjectPath = ObjectPath::fixed(
+    "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kup-play-changes",
+);
+
+const CHANGES_ANNOTATION: &str = "kup-play.dev/changes";
 const ANNOTATION: &str = "kup-play.dev/run";
 /// Holds the last upgrade or rollback, which other runs do not replace.
 const LAST_UPGRADE: &str = "kup-play.dev/last-upgrade";
@@ -62,6 +68,23 @@ pub enum End {
     Stopped,
     /// It has failed or was interrupted.
     Unfinished,
+}
+
+/// Returns the record of the runs that have last changed the cluster. A damaged one counts as missing.
+pub async fn last_changes(api: &Api) -> Result<LastChanges, ApiError> {
+    let lease: Lease = api.fetch_at(&CHANGES).await?.unwrap_or_default();
+    data_format::check("Lease", &lease.metadata)?;
+    match lease.metadata.annotation(CHANGES_ANNOTATION).map(serde_json::from_str) {
+        Some(Ok(changes)) => Ok(changes),
+        Some(Err(_)) | None => Ok(LastChanges::default()),
+    }
+}
+
+pub async fn store_changes(api: &Api, changes: &LastChanges) -> Result<(), ApiError> {
+    let annotations = json!({CHANGES_ANNOTATION: json!(changes).to_string(), FORMAT_ANNOTATION: data_format::version()});
+    let lease = json!({"apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
+        "metadata": {"name": "kup-play-changes", "namespace": "kube-system", "annotations": annotations}});
+    api.apply(&CHANGES, &lease, false).await.map(drop)
 }
 
 impl LastRuns {

@@ -1,5 +1,5 @@
 //! `cluster_lock`: a lock file for the cluster, used while its API is unavailable. Each control
-//! plane node has one, and all times in it are from that host's clock.
+//! plane node has one, and all times in it are from that host's clock. The record of the last changes is next to it.
 
 use std::fs;
 use std::os::unix::fs::OpenOptionsExt;
@@ -10,6 +10,7 @@ use rustix::fs::FlockOperation;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::last_changes::LastChanges;
 use kup_host::format::Format;
 use kup_host::module_utils::files::{cannot, write_private};
 use kup_host::module_utils::{
@@ -30,6 +31,10 @@ pub struct ClusterLock {
     identity: String,
     /// Identity of another holder from which the lock may be taken over.
     from: Option<String>,
+    /// New record of the last changes, which only the holder can store with `renewed`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<serde_json::Value>")]
+    changes: Option<LastChanges>,
     /// Path of the lock file. Default: `/var/lib/kup-play/cluster-lock.json`.
     #[serde(default = "path")]
     path: PathBuf,
@@ -66,13 +71,23 @@ struct Lock {
     heartbeat: u64,
 }
 
-/// The state of the lock after a call.
+/// Contents of the file with the last changes.
 #[derive(Debug, Serialize, Deserialize)]
+struct ChangesFile {
+    format: Format,
+    changes: LastChanges,
+}
+
+/// The state of the lock after a call.
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Status {
     /// Whether the caller holds it.
     pub held: bool,
     /// The holder; when the lock is acquired, only another one.
     pub holder: Option<Holder>,
+    /// The host's record of the last changes; only after a renewal.
+    #[serde(default)]
+    pub changes: LastChanges,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -111,13 +126,18 @@ impl ClusterLock {
         Call::new(&Self::new(State::Renewed, identity))
     }
 
+    /// Renews the lock, and stores the record of the last changes.
+    pub fn store(identity: &str, changes: LastChanges) -> Call<Status> {
+        Call::new(&Self { changes: Some(changes), ..Self::new(State::Renewed, identity) })
+    }
+
     /// Releases the lock. The outcome is changed if the caller has held it.
     pub fn release(identity: &str) -> Call<Status> {
         Call::new(&Self::new(State::Released, identity))
     }
 
     fn new(state: State, identity: &str) -> Self {
-        Self { state, identity: identity.to_owned(), from: None, path: path() }
+        Self { state, identity: identity.to_owned(), from: None, changes: None, path: path() }
     }
 
     fn at(&self, now: u64) -> Result<Outcome, Failure> {
@@ -138,14 +158,15 @@ impl ClusterLock {
                 if let Some(lock) = lock.filter(|_| is_mine) {
                     write(&self.path, &Lock { heartbeat: now, ..lock })?;
                 }
-                Ok(Outcome::from_output(&Status { held: is_mine, holder }))
+                let changes = self.update_changes(is_mine)?;
+                Ok(Outcome::from_output(&Status { held: is_mine, holder, changes }))
             }
             State::Released => {
                 if is_mine {
                     let removed = fs::remove_file(&self.path);
                     removed.map_err(|error| cannot("remove", &self.path, &error))?;
                 }
-                Ok(Outcome::changed(is_mine).with_output(&Status { held: false, holder: None }))
+                Ok(Outcome::changed(is_mine).with_output(&Status::default()))
             }
         }
     }
@@ -154,8 +175,8 @@ impl ClusterLock {
         let other = lock.as_ref().filter(|lock| lock.holder != self.identity);
         if let Some(other) = other.filter(|other| self.from.as_ref() != Some(&other.holder)) {
             return Ok(Outcome::from_output(&Status {
-                held: false,
                 holder: Some(other.describe(now)),
+                ..Status::default()
             }));
         }
         let since = lock.filter(|lock| lock.holder == self.identity).map(|lock| lock.since);
@@ -166,7 +187,22 @@ impl ClusterLock {
             heartbeat: now,
         };
         write(&self.path, &lock)?;
-        Ok(Outcome::changed(true).with_output(&Status { held: true, holder: None }))
+        Ok(Outcome::changed(true).with_output(&Status { held: true, ..Status::default() }))
+    }
+
+    /// Returns the record of the last changes, after the holder has replaced it.
+    fn update_changes(&self, is_holder: bool) -> Result<LastChanges, Failure> {
+        let path = self.path.with_extension("changes.json");
+        let stored = FORMAT.read_whole::<ChangesFile>(&path);
+        match (stored, self.changes.clone().filter(|_| is_holder)) {
+            (Ok(_), Some(changes)) => {
+                let file = ChangesFile { format: FORMAT, changes };
+                write(&path, &file).map(|()| file.changes)
+            }
+            (Ok(Some(file)), None) => Ok(file.changes),
+            // A record in a later format stays as it is, and must not fail the heartbeat.
+            (Ok(None), None) | (Err(_), _) => Ok(LastChanges::default()),
+        }
     }
 
     /// Takes a file lock, so that only one process at a time reads and writes the file.
@@ -183,8 +219,8 @@ impl ClusterLock {
     }
 }
 
-fn write(path: &Path, lock: &Lock) -> Result<(), Failure> {
-    let text = serde_json::to_vec(lock).map_err(|error| Failure::new(error.to_string()))?;
+fn write(path: &Path, contents: &impl Serialize) -> Result<(), Failure> {
+    let text = serde_json::to_vec(contents).map_err(|error| Failure::new(error.to_string()))?;
     write_private(path, &mut text.as_slice())
 }
 
@@ -200,7 +236,7 @@ mod tests {
         fn run(&self, state: State, identity: &str, from: Option<&str>, now: u64) -> Outcome {
             let path = self.0.path().join("lock.json");
             let (identity, from) = (identity.to_owned(), from.map(str::to_owned));
-            ClusterLock { state, identity, from, path }.at(now).expect("response")
+            ClusterLock { state, identity, from, changes: None, path }.at(now).expect("response")
         }
     }
 
@@ -227,13 +263,30 @@ mod tests {
         let path = dir.0.path().join("lock.json");
         let text = r#"{"format": 2, "owner": "a"}"#;
         fs::write(&path, text).expect("write file");
-        let (state, identity) = (State::Acquired, "a".to_owned());
-        let acquired = ClusterLock { state, identity, from: None, path: path.clone() }.at(100);
+        let acquired =
+            ClusterLock { path: path.clone(), ..ClusterLock::new(State::Acquired, "a") }.at(100);
         let failure = acquired.expect_err("later format");
         assert!(failure.msg.contains("format 2 is newer"), "{}", failure.msg);
         assert_eq!(dir.run(State::Renewed, "a", None, 101).result["held"], false);
         assert!(!dir.run(State::Released, "a", None, 102).changed);
         assert_eq!(fs::read_to_string(&path).expect("must exist"), text);
+    }
+
+    #[test]
+    fn record_of_the_holder_outlives_its_lock() {
+        let dir = LockDir(tempfile::tempdir().expect("create temporary directory"));
+        let record = |run: &str| json!({"cluster": {"run": run, "operator": "", "procedure": "", "at": "2026-01-01T00:00:00Z"}});
+        dir.run(State::Acquired, "a", None, 100);
+
+        for identity in ["a", "b"] {
+            let changes = Some(serde_json::from_value(record(identity)).expect("a record"));
+            let path = dir.0.path().join("lock.json");
+            let call = ClusterLock { changes, path, ..ClusterLock::new(State::Renewed, identity) };
+            call.at(101).expect("response");
+        }
+        dir.run(State::Released, "a", None, 102);
+
+        assert_eq!(dir.run(State::Renewed, "c", None, 103).result["changes"], record("a"));
     }
 
     #[test]

@@ -43,6 +43,7 @@ pub mod kubeconfig;
 pub mod kubectl;
 mod kubelet;
 pub mod kubelet_status;
+pub mod last_changes;
 pub mod layout;
 pub mod metadata;
 mod mount_table;

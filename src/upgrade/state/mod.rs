@@ -3,6 +3,7 @@
 
 mod changes;
 mod node;
+mod pending_restore;
 mod protections;
 pub(crate) mod schema;
 mod supervisor;
@@ -16,6 +17,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+pub(crate) use self::pending_restore::pending_restore;
 use self::protections::Evidence;
 #[cfg(test)]
 pub(crate) use self::supervisor::fed_arguments;

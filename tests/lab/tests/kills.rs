@@ -63,7 +63,8 @@ fn resume_completes_restore_of_etcd() {
     let user = Lab::user();
     let restore = lab.restore_etcd(&user).args("-e restore_confirm=true");
 
-    let kills = lab.run_with_kills(&user, &restore, 2);
+    // Until the control plane is stopped, each resume needs its own consent.
+    let kills = lab.resume_after_kills(&user, &restore, "-e restore_confirm=true", 2);
 
     assert!(kills.len() >= 3, "{kills:#?}");
     lab.wait_for_rollout("shop", "deployment/web");

@@ -6,6 +6,7 @@ use crate::kubernetes::lease::{Acquisition, Heartbeat, Holder};
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::Call;
 use kup_node::cluster_lock::{self, ClusterLock, Status};
+use kup_node::last_changes::LastChanges;
 
 /// Location of the lock file.
 #[derive(Clone)]
@@ -48,6 +49,14 @@ impl LockFile {
     /// Returns the holder without acquiring the lock.
     pub(super) async fn holder(&self, identity: &str) -> Result<Option<Holder>, Error> {
         Ok(self.status(ClusterLock::renew(identity)).await?.holder.map(holder))
+    }
+
+    pub(super) async fn last_changes(&self, identity: &str) -> Result<LastChanges, Error> {
+        Ok(self.status(ClusterLock::renew(identity)).await?.changes)
+    }
+
+    pub(super) async fn store(&self, identity: &str, changes: &LastChanges) -> Result<(), Error> {
+        self.send(ClusterLock::store(identity, changes.clone())).await.map(drop)
     }
 
     /// Releases the lock; returns false if `identity` did not hold it.

@@ -12,6 +12,7 @@ use crate::journal::Access;
 use crate::kubernetes::lease::{Acquisition, Heartbeat, Holder};
 use crate::upgrade::cluster::{self, ClusterContext};
 use kup_node::cluster_lock::NEWER;
+use kup_node::last_changes::LastChanges;
 
 /// The files of one cluster.
 #[derive(Clone, Default)]
@@ -119,5 +120,19 @@ impl LockFiles {
             (all, Err(_)) => all,
         });
         combined.unwrap_or(Ok(false))
+    }
+
+    /// Returns the records of the nodes that answer in time.
+    pub(super) async fn last_changes(&self, identity: &str, limit: Duration) -> Vec<LastChanges> {
+        let reads = self.0.iter().map(|file| timeout(limit, file.last_changes(identity)));
+        join_all(reads).await.into_iter().flatten().flatten().collect()
+    }
+
+    /// Writes the record on the nodes that answer in time.
+    pub(super) async fn store(&self, identity: &str, changes: &LastChanges, limit: Duration) {
+        let writes = self.0.iter().map(|file| timeout(limit, file.store(identity, changes)));
+        for error in join_all(writes).await.into_iter().flatten().filter_map(Result::err) {
+            tracing::debug!(error = error.message(), "cannot record the change on a host");
+        }
     }
 }

@@ -9,7 +9,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::files::LockFiles;
-use super::{BreakLock, Guard, Refusal};
+use super::{BreakLock, Guard, Refusal, resumption};
 use crate::actions::{Context, Error};
 use crate::events::Event;
 use crate::journal::{self, Journal, State, Store, Summary};
@@ -22,7 +22,7 @@ use crate::upgrade::cluster::activity::Activity;
 use kup_node::cluster_lock::NEWER;
 
 /// Interval between renewals; the lock expires after 30 seconds.
-const HEARTBEAT: Duration = Duration::from_secs(5);
+pub(super) const HEARTBEAT: Duration = Duration::from_secs(5);
 /// Interval between looks at a Lease whose holder may be unresponsive.
 const OBSERVATION: Duration = Duration::from_secs(2);
 /// Time limit for releasing the lock, so that the end of the run is not delayed.
@@ -38,9 +38,9 @@ pub(super) struct HeldLock {
 
 /// Components of the lock.
 pub(super) struct LockParts {
-    identity: String,
-    api: Option<Api>,
-    files: LockFiles,
+    pub identity: String,
+    pub api: Option<Api>,
+    pub files: LockFiles,
 }
 
 impl HeldLock {
@@ -148,6 +148,7 @@ pub(super) async fn acquire(
         Err(why) => (None, Some(why)),
     };
     let attempt = Arc::new(LockParts { identity: guard.identity(), api, files });
+    Box::pin(resumption::check(guard, &attempt, context)).await?;
     guard.attempts().push(attempt.clone());
     // If this future is dropped, the attempt remains in the list and is released at the end of the
     // run.

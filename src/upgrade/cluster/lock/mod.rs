@@ -1,11 +1,13 @@
 //! Protection of a cluster that a run is about to change: acquires the cluster lock, and restores
 //! nodes that interrupted runs have left cordoned.
 
+mod changes;
 mod file;
 mod files;
 mod holding;
 mod kubeconfig;
 mod previous_locks;
+mod resumption;
 mod stale_cordons;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -13,10 +15,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+pub(crate) use changes::{is_change, subject};
 use futures::FutureExt;
 use futures::future::join_all;
 use jiff::Timestamp;
 pub(crate) use previous_locks::enter_again;
+pub(crate) use resumption::{Outdated, PendingRestore, Resumption};
 use tokio::sync::watch;
 
 use super::control_planes;
@@ -31,7 +35,7 @@ use crate::kubernetes::{Api, ApiError, kured, node};
 use crate::upgrade::cluster::activity::Activity;
 use crate::upgrade::cluster::{self, ClusterContext};
 use files::LockFiles;
-use holding::{HeldLock, LockParts};
+use holding::{HEARTBEAT, HeldLock, LockParts};
 use kubeconfig::Relation;
 use previous_locks::PreviousLocks;
 
@@ -41,14 +45,14 @@ enum Refusal {
     /// Another run has taken the lock.
     #[error("{LOST}")]
     LockLost,
-    /// The run cannot lock the cluster.
+    /// The run cannot lock the cluster, or must not be resumed.
     #[error("{0}")]
     NotLocked(String),
 }
 
 const LOST: &str = "lost the cluster lock to another run, which may be changing the cluster\n\
     hint: find its holder with `kubectl -n kube-system get lease kup-play -o yaml`, wait until that \
-    run has finished, then resume this run; nodes that this run has cordoned are left to the other run";
+    run has finished, then repeat your command; nodes that this run has cordoned are left to the other run";
 
 /// The run that changes the clusters.
 #[derive(Default)]
@@ -64,6 +68,8 @@ pub(crate) struct GuardedRun {
     pub had: Vec<Access>,
     /// UIDs of these clusters.
     pub clusters: BTreeMap<Access, String>,
+    /// None unless the run is resumed.
+    pub resumption: Option<Resumption>,
 }
 
 /// Clusters that this run has locked.
@@ -82,6 +88,8 @@ pub(crate) struct Guard {
     refused: watch::Sender<Option<Refusal>>,
     /// True if a task may have changed something.
     has_changes: AtomicBool,
+    /// True once this process has begun a step that outdates the journals of other runs.
+    has_begun_change: tokio::sync::Mutex<bool>,
     /// Time at which a node has last returned to service; after a resumption, it may have been just before.
     uncordoned: Mutex<Option<Timestamp>>,
 }
@@ -167,6 +175,7 @@ impl Guard {
         node: &str,
         before: bool,
     ) -> Result<(), Error> {
+        self.begin_change().await;
         let Some(journal) = &self.run.journal else {
             return Ok(());
         };
@@ -229,9 +238,19 @@ impl Guard {
         let is_of_interest =
             (has_succeeded || self.has_changes.load(Ordering::Relaxed)) && !self.has_lost();
         for held in held {
-            if let Some(activity) = self.run.activity.as_ref().filter(|_| is_of_interest) {
-                held.parts().store(activity, has_succeeded).await;
-            }
+            let parts = held.parts();
+            let run = async {
+                if let Some(activity) = self.run.activity.as_ref().filter(|_| is_of_interest) {
+                    parts.store(activity, has_succeeded).await;
+                }
+            };
+            // A run that has begun meanwhile, and was locked out, has not seen the later changes.
+            let change = async {
+                if !self.has_lost() {
+                    self.update_change(&parts, HEARTBEAT).await;
+                }
+            };
+            tokio::join!(run, change);
             if let Err(why) = held.release().await {
                 let text = format!(
                     "cannot release the cluster lock: {why}\nhint: your own runs can take it over; \
@@ -277,9 +296,12 @@ impl Guard {
         }
     }
 
+    fn run_id(&self) -> &str {
+        self.run.journal.as_ref().map_or("(no journal)", |journal| journal.id())
+    }
+
     fn identity(&self) -> String {
-        let run = self.run.journal.as_ref().map_or("(no journal)", |journal| journal.id());
-        format!("{} {run} {}", journal::operator(), std::process::id())
+        format!("{} {} {}", journal::operator(), self.run_id(), std::process::id())
     }
 }
 
@@ -372,8 +394,13 @@ pub(crate) async fn enter_restored(context: &Context) -> Result<(), Error> {
     // The clients can have expired certificates.
     context.clusters().clients.lock().await.clear();
     let api = cluster::api(context).await?;
-    holding::replace(&api, &context.clusters().guard.identity()).await?;
-    enter(context).await.map(drop)
+    let guard = &context.clusters().guard;
+    holding::replace(&api, &guard.identity()).await?;
+    enter(context).await?;
+
+    let parts: Vec<_> = guard.held().iter().map(HeldLock::parts).collect();
+    join_all(parts.iter().map(|parts| guard.update_change(parts, HEARTBEAT))).await;
+    Ok(())
 }
 
 /// Locks a cluster like [`enter`] before a task changes its hosts. Such tasks also work without an

@@ -93,12 +93,25 @@ pub(super) fn is_of_operator(start: &Start) -> bool {
 
 /// Returns the command of a run, without the name of the program.
 pub(super) fn command(start: &Start) -> String {
-    with_options(start, &options(start).common.inventory) + &step_option(start)
+    let to = target(start).map(|version| format!("--to {}", quoted(&version)));
+    with_options(start, to, &options(start).common.inventory) + &step_option(start)
 }
 
-/// Returns the command that starts a run anew, without the options that each command for its cluster needs.
-pub(super) fn repetition(start: &Start) -> String {
-    with_options(start, &[]) + &part_options(start)
+/// Returns the command that starts a run anew, without the options that each command for its cluster needs. `chosen` is the
+/// version that an upgrade has chosen: once the cluster has it, `--to minor` means the next one.
+pub(super) fn repetition(start: &Start, chosen: Option<&str>) -> String {
+    let parts = part_options(start);
+    let chosen = chosen.filter(|_| !parts.contains("--finish")).map(str::to_owned);
+    let to = match options(start).of_command {
+        true => {
+            chosen.or_else(|| target(start)).map(|version| format!("--to {}", quoted(&version)))
+        }
+        false => TARGETS.iter().find_map(|name| {
+            let typed = start.extra_vars.iter().rev().find_map(|text| variable(text, &[name]))?;
+            Some(format!("-e {name}={}", quoted(chosen.as_ref().unwrap_or(&typed))))
+        }),
+    };
+    with_options(start, to, &[]) + &parts
 }
 
 /// Returns the options of an upgrade that its next part needs too, each with a space before it.
@@ -126,8 +139,8 @@ fn update_option(start: &Start) -> &'static str {
     }
 }
 
-/// Returns the command with these inventory sources, and with the options that select what the playbook does.
-fn with_options(start: &Start, inventory: &[String]) -> String {
+/// Returns the command with this option for the version, these inventory sources, and the options that select what the playbook does.
+fn with_options(start: &Start, to: Option<String>, inventory: &[String]) -> String {
     let Options { common, tags, skip_tags, of_command, words: own, .. } = options(start);
     let mut words: Vec<String> = Vec::new();
     for path in &start.playbooks {
@@ -138,11 +151,11 @@ fn with_options(start: &Start, inventory: &[String]) -> String {
             None => quoted(&name),
         });
     }
+    words.extend(to);
 
     let mut add = |option: &str, values: &[String]| {
         words.extend(values.iter().map(|value| format!("{option} {}", quoted(value))));
     };
-    add("--to", target(start).as_slice());
     add("-i", inventory);
     add("--limit", &common.limit);
     // The words of such a command stand for its tags.
@@ -203,6 +216,17 @@ mod tests {
             command(&start("/srv/playbooks/my-site/a.yml", &json!({}), &json!({}))),
             "/srv/playbooks/my-site/a.yml"
         );
+    }
+
+    #[test]
+    fn repetition_names_the_chosen_version() {
+        let variables = json!({"kube_version": "minor"});
+        for (of_command, expected) in
+            [(true, "upgrade --to 1.36.2"), (false, "upgrade.yml -e kube_version=1.36.2")]
+        {
+            let start = start("upgrade.yml", &json!({"of_command": of_command}), &variables);
+            assert_eq!(repetition(&start, Some("1.36.2")), expected);
+        }
     }
 
     #[test]

@@ -71,6 +71,9 @@ impl RunReport {
     }
 
     fn cluster_state(&self) -> Option<String> {
+        if self.outdated.is_some() {
+            return Some("Not resumed: the cluster is not as this run has left it".to_owned());
+        }
         if let Some(host) = self.api_down.as_ref().filter(|_| self.result != State::Finished) {
             return Some(format!(
                 "The API server on {host} is down: read 'journalctl -u kubelet' there, or roll back, which needs no API"

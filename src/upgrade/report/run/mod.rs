@@ -33,6 +33,7 @@ use serde::{Deserialize, Serialize};
 use crate::events::Status;
 use crate::journal::{History, State, Summary};
 use crate::kubernetes::run_result::{RunResult, Work};
+use crate::upgrade::cluster::lock::Outdated;
 use crate::upgrade::cluster::membership::Departure;
 use crate::upgrade::precheck::Finding;
 use crate::upgrade::procedures::REHEARSE;
@@ -127,6 +128,9 @@ pub(crate) struct RunReport {
     /// The next step that the last failure calls for.
     #[serde(skip)]
     remedy: Remedy,
+    /// Reason why the last resume was refused.
+    #[serde(skip)]
+    pub outdated: Option<Outdated>,
     /// Hosts that the plan lacks.
     #[serde(skip)]
     missed: Vec<String>,

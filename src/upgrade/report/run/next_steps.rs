@@ -21,6 +21,7 @@ impl RunReport {
             State::Running => return Vec::new(),
             // The operator continues its runs itself.
             _ if self.is_of_operator => Vec::new(),
+            _ if self.outdated.is_some() => return vec![self.fresh_start()],
             _ if self.has_switched_back() => return Vec::from_iter(back),
             _ if self.has_taken_back() && self.has_reconfigured_others() => {
                 return Vec::from_iter(self.settings_step());
@@ -41,6 +42,14 @@ impl RunReport {
             Some(_) => back.into_iter().chain(forward).collect(),
             None => forward.into_iter().chain(back).collect(),
         }
+    }
+
+    /// Returns the command that does the work of the run without its journal.
+    pub(crate) fn fresh_start(&self) -> NextStep {
+        let is_rolling_back =
+            self.rolled_back.is_some() && !self.is_restored && !self.is_rehearsal();
+        let words = if is_rolling_back { "rollback" } else { &self.repetition };
+        self.step(words, "starts afresh; add its other options")
     }
 
     /// Returns the command that takes the run back. A rollback of a rehearsal would have the hooks of the original.

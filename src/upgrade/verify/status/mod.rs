@@ -7,6 +7,7 @@ mod text;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures::future::try_join3;
 use jiff::ZonedDateTime;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -18,7 +19,7 @@ use crate::kubernetes::components::{self, Component, Support};
 use crate::kubernetes::health::{Baseline, Demands, Unhealthy};
 use crate::kubernetes::lease::{Heartbeat, Observer};
 use crate::kubernetes::pod;
-use crate::kubernetes::run_record::{LastRuns, RunRecord};
+use crate::kubernetes::run_record::{self, LastRuns, RunRecord};
 use crate::kubernetes::{Api, ApiError, Node, emulation, node};
 use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::plan::{component_versions, system_pods};
@@ -26,6 +27,7 @@ use hosts::Hosts;
 use kup_host::module_utils::args::{Number, TextList};
 use kup_host::module_utils::programs::Source;
 use kup_host::version::Version;
+use kup_node::last_changes::LastChanges;
 
 /// Time for an answer of the API or of a host.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -66,6 +68,8 @@ pub(crate) struct Status {
     /// The last upgrade or rollback, which can be `last_run`.
     #[serde(default)]
     last_upgrade: Option<RunRecord>,
+    #[serde(skip)]
+    last_changes: LastChanges,
     /// Objects that the baseline demands and that do not work, with the reasons.
     #[serde(default)]
     broken: Vec<String>,
@@ -168,8 +172,10 @@ impl Status {
             }
         }
 
-        match (RunRecord::current(api, observer).await, LastRuns::read(api).await) {
-            (Ok(current), Ok(last)) => {
+        let current = RunRecord::current(api, observer);
+        match try_join3(current, LastRuns::read(api), run_record::last_changes(api)).await {
+            Ok((current, last, changes)) => {
+                status.last_changes = changes;
                 let is_unresponsive = observer.silence() >= SILENCE;
                 status.run = current.map(|(holder, record)| Run {
                     record,
@@ -178,7 +184,7 @@ impl Status {
                 });
                 (status.last_run, status.last_upgrade) = (last.any, last.upgrade);
             }
-            (Err(error), _) | (_, Err(error)) => status.runs_unknown = Some(error.to_string()),
+            Err(error) => status.runs_unknown = Some(error.to_string()),
         }
         // While a run is active, its hooks are yet to come.
         if status.run.as_ref().is_none_or(|run| run.is_unresponsive) {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::Status;
 use crate::kubernetes::run_record::{End, RunRecord};
 use crate::kubernetes::run_result::{self, Work};
+use crate::upgrade::cluster::lock;
 use crate::upgrade::options::quoted;
 use kup_host::version::Version;
 
@@ -51,9 +52,11 @@ impl Status {
             .filter(|record| is_unfinished(record))
             .find_map(|record| self.continuation(record).map(|work| (*record, work)));
         let cause = continued.as_ref().map(|(record, _)| *record);
-        let run = cause.or(self.last_upgrade.as_ref()).and_then(run_id).map(str::to_owned);
+        let is_current = |record: &&RunRecord| !self.is_outdated(record);
+        let run = cause.or(self.last_upgrade.as_ref()).filter(is_current);
+        let run = run.and_then(run_id).map(str::to_owned);
         let record = cause.or(records.first().copied());
-        let unfinished = record.filter(|record| is_unfinished(record));
+        let unfinished = record.filter(|record| is_unfinished(record)).filter(is_current);
 
         let work = continued.map(|(_, work)| work).or_else(|| self.rest());
         let Some((mut words, effect)) = work else {
@@ -97,6 +100,14 @@ impl Status {
         {
             (next.command, next.effect) = step;
         }
+    }
+
+    /// Returns whether another run has changed the cluster since a run has ended, so that it cannot be resumed.
+    fn is_outdated(&self, record: &RunRecord) -> bool {
+        let ended = record.ended.as_deref().and_then(|ended| ended.parse().ok());
+        run_id(record).zip(ended).is_some_and(|(id, ended)| {
+            self.last_changes.outdating(id, lock::subject(&record.procedure), ended).is_some()
+        })
     }
 
     /// Returns the command that completes a run without its journal.

@@ -50,6 +50,17 @@ impl Lab {
         command: &Test,
         stride: usize,
     ) -> Vec<Position> {
+        self.resume_after_kills(user, command, "", stride)
+    }
+
+    /// Does the same, and passes these options to each resume.
+    pub(crate) fn resume_after_kills(
+        &self,
+        user: &Test,
+        command: &Test,
+        options: &str,
+        stride: usize,
+    ) -> Vec<Position> {
         let stride = number("KUP_CHAOS_STRIDE").unwrap_or(stride);
         let first = number("KUP_CHAOS_SEED").unwrap_or_else(|| rand::random_range(0..stride));
         println!("KUP_CHAOS_SEED={first} repeats these kills");
@@ -77,7 +88,7 @@ impl Lab {
             kills.push(position);
             // Tasks that other hosts have begun meanwhile were killed too.
             while journal.next_begun().is_some() {}
-            run = user.args("resume").start();
+            run = user.args(&format!("resume {options}")).start();
         }
 
         let output = run.end();

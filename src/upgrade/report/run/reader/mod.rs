@@ -18,6 +18,7 @@ use crate::events::UNHEALTHY;
 use crate::journal::{self, History, Interruption, Key, NotedFailure, Record, Start, State};
 use crate::kubernetes::availability::Observation;
 use crate::kubernetes::run_result::{End, Verdict};
+use crate::upgrade::cluster::lock::Outdated;
 use crate::upgrade::cluster::membership::Fact;
 use crate::upgrade::report::cause::Cause;
 use crate::upgrade::report::earlier;
@@ -50,7 +51,13 @@ pub(super) fn read(history: &History, state: State, error: Option<&str>) -> RunR
         reader.clock.at(&journal::now());
     }
     reader.error = error.map(str::to_owned).or(reader.error);
-    reader.finish()
+
+    let mut report = reader.finish();
+    if let Some(start) = &history.start {
+        let chosen = report.to.as_deref().filter(|_| report.is_upgrade() && !report.is_rehearsal());
+        report.repetition = command::repetition(start, chosen);
+    }
+    report
 }
 
 /// Reads the records in order.
@@ -126,6 +133,7 @@ impl Reader {
                 self.report.is_stopped = false;
                 self.report.api_down = None;
                 self.report.remedy = Remedy::Resume;
+                self.report.outdated = None;
             }
             Record::Play { at, name, hosts } => {
                 let now = self.clock.at(at);
@@ -249,6 +257,9 @@ impl Reader {
                 self.nodes.uncordoned(node, now, at);
             }
             Record::Note { at, data: data @ Some(_), .. } => {
+                if let Some(outdated) = Outdated::from_note(data.as_ref()) {
+                    self.report.outdated = Some(outdated);
+                }
                 let now = self.clock.at(at);
                 if let Some(Fact::Departure(departure)) = Fact::from_note(data.as_ref()) {
                     self.nodes.departed(&departure.node, now, at);
@@ -375,7 +386,6 @@ impl Reader {
         self.report.operator.clone_from(&start.operator);
         self.report.release.clone_from(&start.release);
         self.report.command = command::command(start);
-        self.report.repetition = command::repetition(start);
         self.report.part_options = command::part_options(start);
         self.report.selection = command::selection(start);
         self.report.requested = command::target(start);
