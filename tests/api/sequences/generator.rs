@@ -67,6 +67,41 @@ pub(super) struct Step {
     pub event: Option<(Event, usize)>,
 }
 
+pub(super) enum Sequence {
+    Steps(Vec<Step>),
+    Handover(Handover),
+}
+
+/// A run that is killed, and resumed after a colleague has stepped in.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Handover {
+    pub work: Work,
+    /// The number of calls to hosts before the kill.
+    pub calls: usize,
+    pub help: Help,
+    /// Whether the hosts keep their files of the lock. Otherwise only the API can tell what has happened.
+    pub has_lock_files: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Work {
+    Upgrade,
+    Rollback,
+    Restore,
+    Maintenance,
+}
+
+/// The colleague's part.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Help {
+    /// Gives the same command, which completes the work or does it again.
+    Repeats,
+    /// Rolls an upgrade back, upgrades after a rollback, and repeats other work.
+    Undoes,
+    /// Takes over the lock, but only for a backup.
+    Looks,
+}
+
 impl Command {
     pub(super) fn upgrades(self) -> bool {
         matches!(
@@ -112,14 +147,29 @@ impl Step {
     }
 }
 
-pub(super) fn generate(seed: u64) -> Vec<Step> {
+/// Each fourth seed is a handover.
+pub(super) fn generate(seed: u64) -> Sequence {
+    let mut random = StdRng::seed_from_u64(seed);
+    if !seed.is_multiple_of(4) {
+        return Sequence::Steps(steps(random));
+    }
+
+    // Each with about the number of its calls to hosts.
+    let works =
+        [(Work::Upgrade, 200), (Work::Rollback, 90), (Work::Restore, 35), (Work::Maintenance, 95)];
+    let (work, calls) = pick(&mut random, &works);
+    let help = pick(&mut random, &[Help::Repeats, Help::Undoes, Help::Looks]);
+    let calls = random.random_range(0..calls);
+    Sequence::Handover(Handover { work, calls, help, has_lock_files: seed.is_multiple_of(8) })
+}
+
+fn steps(mut random: StdRng) -> Vec<Step> {
     use Command::{
         Backup, BackupTag, ControlPlanePlaybook, ControlPlaneTags, Fleet, FleetBackup, Maintenance,
         Part, Rollback, Upgrade, Verify, VerifyPlaybook, WithoutVerification, WorkerPlaybook,
     };
     use Ending::{Continues, HookFails, Interrupted, Killed, OtherFails, Stopped};
 
-    let mut random = StdRng::seed_from_u64(seed);
     let first = [Upgrade, ControlPlanePlaybook, ControlPlaneTags, WithoutVerification, Part, Fleet];
     let others = [WorkerPlaybook, Verify, VerifyPlaybook, Rollback];
     let later =

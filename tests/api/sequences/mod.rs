@@ -2,6 +2,7 @@
 
 mod events;
 mod generator;
+mod handover;
 mod world;
 
 use std::collections::BTreeMap;
@@ -13,10 +14,10 @@ use crate::generated::seeds;
 use crate::support::test::Test;
 use crate::support::versions::new;
 use events::Event;
-use generator::{App, Command, Ending, Reaction, Step};
+use generator::{App, Command, Ending, Reaction, Sequence, Step};
 use world::{Ended, World};
 
-const SAMPLE: [u64; 1] = [1];
+const SAMPLE: [u64; 2] = [1, 4];
 
 /// Returns an error with the name of a rule unless a condition holds.
 macro_rules! require {
@@ -26,13 +27,17 @@ macro_rules! require {
         }
     };
 }
+use require;
 
 #[test]
 fn each_run_tells_the_truth() {
     let mut failed = Vec::new();
     for seed in seeds(&SAMPLE) {
         println!("\nseed {seed}");
-        let violations = check(&generator::generate(seed));
+        let violations = match generator::generate(seed) {
+            Sequence::Steps(steps) => check(&steps),
+            Sequence::Handover(handover) => Vec::from_iter(handover::check(handover).err()),
+        };
         for violation in &violations {
             println!("seed {seed} violates the rule {violation}");
         }

@@ -35,7 +35,7 @@ pub(super) struct World {
     /// The second wave of the fleet.
     other: Option<(Cluster, Hosts, Test)>,
     /// The operator, and a colleague.
-    users: [Test; 2],
+    pub users: [Test; 2],
     pub broken: BTreeSet<App>,
     deleted: BTreeSet<App>,
     pub has_backup: bool,
