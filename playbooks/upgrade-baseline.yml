@@ -15,6 +15,9 @@
         - kup.plan is none and kup.tags.upgrades_nodes
         - not (upgrade_confirm or 'upgrade_confirm' in kup.confirmed)
 
+    - import_tasks: tasks/pod-start.yml
+      when: kup.plan is not none and kup.tags.upgrades_nodes
+
     # Before the baseline and the backup, so that both have the new plugin. A hook gets its chance first.
     - import_tasks: tasks/network-plugin.yml
       vars: {moment: before_upgrade}

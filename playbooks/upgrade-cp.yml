@@ -25,6 +25,10 @@
       node_pressure: {hosts: "{{ kup.plan.hosts }}"}
       when: kup.has_work
 
+    # A run whose precheck has planned the drains has done that before its backup.
+    - import_tasks: tasks/pod-start.yml
+      when: not kup.drains.nodes
+
     - name: Record the objects before the upgrade
       cluster_changes: {state: begun}
       when: kup.plan.has_control_plane
@@ -62,6 +66,10 @@
         - name: Wait until this control plane node can be taken down
           # `kup-play doc upgrade_guard` lists the settings behind its other arguments.
           upgrade_guard: {timeout: "{{ guard_timeout }}", health_ignore: "{{ health_ignore }}"}
+
+        # The downloads can have made the kubelet delete images, and a resumed run can come days later.
+        - name: Check that this control plane node can still start pods
+          pod_start: {hosts: ["{{ inventory_hostname }}"]}
 
         # Step 1. kubectl must not be older than the API server by more than one minor version.
         - name: Install kubeadm

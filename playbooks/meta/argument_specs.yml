@@ -346,6 +346,7 @@ argument_specs:
           - network_plugin.ignore
           - node_pressure.ignore
           - own_host.ignore
+          - pod_start.ignore
         description: "Findings to ignore: an id, or `ID:OBJECT` for one object, such as `budget-blocks-drain:shop/web`. `*` matches any text."
       trial:
         type: bool
@@ -578,7 +579,7 @@ argument_specs:
       node_test:
         type: bool
         default: true
-        feeds: [node_test.enabled, k8s_health.exercise, cluster_test.enabled, bluegreen_nodes.enabled]
+        feeds: [node_test.enabled, k8s_health.exercise, cluster_test.enabled, bluegreen_nodes.enabled, pod_start.test_pod]
         description: >-
           [Test each drained node](guard.md#the-node-test), and keep one cordoned that fails. Without it, a node is uncordoned when it
           is Ready, and after any failure, and the verification tries no lookups, connections or kubelets.

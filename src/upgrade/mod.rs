@@ -85,6 +85,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<guard::node_protections::NodeProtections>(),
     spec::<guard::own_host::OwnHost>(),
     spec::<guard::pending_hook::PendingHook>(),
+    spec::<guard::pod_start::PodStart>(),
     spec::<guard::pressure::NodePressure>(),
     spec::<guard::proxy_rollout::ProxyRollout>(),
     spec::<guard::proxy_sync::ProxySync>(),

@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::{App, Breakpoint, Cluster, Hold, Hosts, Kind, number};
+use crate::cluster::{App, Breakpoint, Call, Cluster, Hold, Hosts, Kind, number};
 use crate::support::hooks::of_nodes;
 use crate::support::run::{Output, Run};
 use crate::support::test::Test;
@@ -342,6 +342,72 @@ fn pod_that_admission_refuses_is_not_checked() {
         "the start of a pod is not checked: pods \"kup-play-test\" is forbidden: exceeded quota",
     );
     cluster.assert_restored();
+}
+
+#[test]
+fn control_plane_node_that_starts_no_pod_never_gets_kubeadm() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "cp2"]);
+    let user = hosts.user(&cluster);
+    let has_old_components = || {
+        ["cp1", "cp2"].map(|name| hosts.host(name).components["kube-apiserver"] == number(old()))
+    };
+    // Test pods belong to no app, as do the static pods.
+    let hold_test_pods = |node| cluster.hold_on(node, "", Hold::WithoutImageOf("pause:3.10"));
+    hold_test_pods("cp2");
+
+    let refused = user.upgrade().code(2).run();
+    for text in
+        ["cp2: a test pod does not start", "--ignore pod-start-fails:cp2", "Nothing was changed"]
+    {
+        refused.assert_message(text);
+    }
+    assert_eq!(hosts.callers("host_state"), [""; 0]);
+    let without_precheck = user.upgrade().args("--tags upgrade-cp").code(2).run();
+    without_precheck.assert_message("cp2: a test pod does not start");
+
+    // The node breaks after it has passed, and before the run is resumed.
+    cluster.release("");
+    hosts.fail(Call::first("cp1", "kubeadm"));
+    user.upgrade().code(2).run();
+    hold_test_pods("cp1");
+    user.args("resume --yes").code(2).run().assert_message("cp1: a test pod does not start");
+    assert_eq!(has_old_components(), [true; 2]);
+
+    cluster.release("");
+    user.args("resume --yes").run();
+    hosts.assert_version(new());
+}
+
+#[test]
+fn missing_sandbox_image_is_refused_only_if_no_pod_can_get_it() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1"]);
+    let check = hosts.user(&cluster).tasks("cp1", "- {pod_start: {hosts: [cp1]}, become: true}");
+    let sandbox = "localhost/pause:3.6";
+
+    // No image for a test is known.
+    cluster.hold("", Hold::Failed);
+    hosts.change("cp1", |host| host.system.lacks_pause = true);
+    check.run();
+
+    hosts.change("cp1", |host| {
+        host.system.missing_sandbox = Some(sandbox.to_owned());
+        host.system.has_no_registry = true;
+    });
+    let reason = format!("lacks the sandbox image {sandbox}, and cannot pull it: no route");
+    check.code(2).run().assert_message(&reason);
+    let ignoring = "- {pod_start: {hosts: [cp1], ignore: ['pod-start-fails:cp1']}, become: true}";
+    hosts.user(&cluster).tasks("cp1", ignoring).run();
+
+    // The runtime has other settings than its files, so pods start.
+    cluster.release("");
+    check.run();
+
+    // Admission refuses the test pod, so only the pull decides.
+    cluster.limit_pods("kube-system", 0);
+    check.code(2).run().assert_message(&reason);
+    hosts.change("cp1", |host| host.system.has_no_registry = false);
+    check.run();
+    assert_eq!(hosts.host("cp1").system.missing_sandbox, None);
 }
 
 #[test]

@@ -12,6 +12,7 @@ mod new_kubelets;
 pub(crate) mod node_protections;
 pub(super) mod own_host;
 pub(super) mod pending_hook;
+pub(super) mod pod_start;
 pub(super) mod pressure;
 pub(super) mod proxy_rollout;
 pub(super) mod proxy_sync;

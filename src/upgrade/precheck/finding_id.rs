@@ -38,6 +38,7 @@ pub(crate) enum Id {
     NodeCordoned,
     NodePressure,
     ControlPlaneUnstable,
+    PodStartFails,
     ApiserverNotReady,
     MirrorPodMissing,
     NodeManager,

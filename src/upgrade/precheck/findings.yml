@@ -189,6 +189,15 @@ control-plane-unstable:
   why: During the upgrade, kubeadm would wait in vain for this pod to become ready.
   fix: Find the cause with `kubectl -n kube-system logs --previous POD`, and fix it.
 
+pod-start-fails:
+  severity: error
+  seen: >-
+    Before its first change, and again before kubeadm runs on a control plane node, an upgrade has found that a test pod
+    does not start there, or that the container runtime lacks its sandbox image and cannot pull it.
+  why: kubeadm stops etcd and the API server. Neither the new nor the previous ones could start on that node.
+  fix: >-
+    Fix the cause in the message. To load an image by hand, run `ctr -n k8s.io images import FILE` on the host.
+
 apiserver-not-ready:
   severity: error; warning for an API server that has been down for less than five minutes
   seen: >-

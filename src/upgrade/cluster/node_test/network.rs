@@ -23,6 +23,8 @@ pub(super) struct Network<'a> {
     pod: Option<TestPod>,
     /// Services that a pod of this node has reached before; without any, each one has to be reachable.
     known_peers: &'a BTreeSet<String>,
+    /// Whether the end of a pod that admission has changed is excused.
+    pub excuses_admission: bool,
     pub reached_peers: BTreeSet<String>,
     pub verdicts: Verdicts,
 }
@@ -34,7 +36,15 @@ impl<'a> Network<'a> {
         known_peers: &'a BTreeSet<String>,
     ) -> Self {
         let (reached_peers, verdicts) = Default::default();
-        Self { tester, image, pod: None, known_peers, reached_peers, verdicts }
+        Self {
+            tester,
+            image,
+            pod: None,
+            known_peers,
+            excuses_admission: false,
+            reached_peers,
+            verdicts,
+        }
     }
 
     /// Creates the pod unless it exists, and waits some time for it.
@@ -64,6 +74,9 @@ impl<'a> Network<'a> {
                     poll = Poll::new(time, PAUSE);
                 }
                 PodState::Rejected(reason) => break Verdict::NotChecked(reason),
+                PodState::Ended(reason) if self.excuses_admission && pod.is_altered => {
+                    break Verdict::NotChecked(format!("admission has changed it: {reason}"));
+                }
                 PodState::Ended(reason) => break Verdict::Fails(reason),
                 state if poll.has_expired() => {
                     return Ok(Verdict::Fails(pod.obstacle(api, &state).await));

@@ -108,6 +108,25 @@ impl Tester {
         Ok(network.verdicts)
     }
 
+    /// Checks that the node's kubelet and runtime start a pod. Static pods do not pass admission, so its effects are excused.
+    pub(crate) async fn try_runtime(
+        &self,
+        node: &Node,
+        image: &str,
+        time: Duration,
+    ) -> Result<Option<Verdict>, ApiError> {
+        let no_peers = BTreeSet::new();
+        let mut network = Network::new(self, image, &no_peers);
+        network.excuses_admission = true;
+
+        self.with_cleanup(async {
+            network.start(node, time).await?;
+            network.end().await
+        })
+        .await?;
+        Ok(network.verdicts.0.remove(&Check::Pod))
+    }
+
     pub(crate) fn ignoring(self, patterns: &[String]) -> Self {
         Self { ignored: patterns.to_vec(), ..self }
     }

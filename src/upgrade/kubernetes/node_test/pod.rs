@@ -1,5 +1,6 @@
 //! The test pod: `pause`, in a form that the Pod Security level `restricted` admits.
 
+use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::admission::Verdict;
@@ -19,6 +20,34 @@ static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-sys
 pub struct TestPod {
     name: String,
     pub uid: String,
+    /// Whether admission has changed it in a way that can keep it from starting on a healthy node.
+    pub is_altered: bool,
+}
+
+/// The parts of a pod that decide whether its node accepts it, and has its images.
+#[derive(Deserialize, PartialEq)]
+struct Demands {
+    spec: DemandsSpec,
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(rename_all = "camelCase")]
+struct DemandsSpec {
+    containers: Vec<ImageUse>,
+    init_containers: Option<Vec<ImageUse>>,
+    node_selector: Option<Json>,
+    affinity: Option<Json>,
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(rename_all = "camelCase")]
+struct ImageUse {
+    image: Option<String>,
+    image_pull_policy: Option<String>,
+}
+
+fn is_altered(sent: &Json, stored: &Json) -> bool {
+    matches!([sent, stored].map(Demands::deserialize), [Ok(sent), Ok(stored)] if sent != stored)
 }
 
 /// State of a test pod.
@@ -46,14 +75,19 @@ impl TestPod {
         suffix: u32,
     ) -> Result<Result<Self, String>, ApiError> {
         let name = format!("{NAME}-{suffix:08x}");
-        let created = match api.create(&PODS, &manifest(&name, node, image)).await {
+        let sent = manifest(&name, node, image);
+        let created = match api.create(&PODS, &sent).await {
             // The answer to the first attempt was lost.
             Err(error) if error.code() == Some(409) => api.get(&*PODS.object(&name)?).await,
             created => created,
         };
 
         match created {
-            Ok(pod) => Ok(Ok(Self { uid: FullMeta::from_object(&pod).uid, name })),
+            Ok(pod) => Ok(Ok(Self {
+                uid: FullMeta::from_object(&pod).uid,
+                name,
+                is_altered: is_altered(&sent, &pod),
+            })),
             // Without the random name, all nodes have the same reason.
             Err(error) if error.is_of_admission() => {
                 Ok(Err(error.to_string().replace(&name, NAME)))
@@ -143,7 +177,9 @@ fn manifest(name: &str, node: &Node, image: &str) -> Json {
 pub async fn delete_left(api: &Api, node: Option<&str>) -> Result<(), ApiError> {
     for pod in api.list_as::<PodDetail>(&PODS, &Query::default().with_labels(LABEL)).await? {
         if node.is_none_or(|node| pod.spec.node_name == node) {
-            TestPod { name: pod.metadata.name, uid: pod.metadata.uid }.delete(api).await?;
+            TestPod { name: pod.metadata.name, uid: pod.metadata.uid, is_altered: false }
+                .delete(api)
+                .await?;
         }
     }
     Ok(())
@@ -159,4 +195,21 @@ pub async fn egress_policy(api: &Api) -> Option<String> {
             && policy.spec.pod_selector.matches(&labels)
     });
     Some(format!("kube-system/{}", limiting?.metadata.name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pod_is_altered_by_a_pull_policy_but_not_by_defaults() {
+        let node = Node::read(&json!({"metadata": {"name": "cp1"}})).expect("a node");
+        let sent = manifest(NAME, &node, "pause:3.10");
+        let mut stored = sent.clone();
+
+        stored["spec"]["containers"][0]["terminationMessagePolicy"] = json!("File");
+        assert!(!is_altered(&sent, &stored));
+        stored["spec"]["containers"][0]["imagePullPolicy"] = json!("Always");
+        assert!(is_altered(&sent, &stored));
+    }
 }

@@ -119,6 +119,12 @@ fn documents(root: Root, patterns: &[&str]) -> Vec<Value> {
     patterns.iter().flat_map(of_pattern).collect()
 }
 
+/// Returns the image of CRI-O's sandboxes, unless it uses its default.
+pub(super) fn sandbox_image(root: Root) -> Option<String> {
+    let image = setting(&documents(root, &OF_CRIO), &["crio", "image", "pause_image"])?;
+    image.as_str().filter(|image| !image.is_empty()).map(str::to_owned)
+}
+
 /// Returns the last value below these keys.
 fn setting(documents: &[Value], keys: &[&str]) -> Option<Value> {
     let mut documents = documents.iter().rev();

@@ -113,6 +113,22 @@ pub(crate) fn pause(context: &Context) -> Option<String> {
     sandbox.or_else(|| present.iter().filter(is_pause).max().cloned())
 }
 
+/// Returns the image of the runtime's sandboxes, if it is known and the host lacks it.
+pub(crate) fn missing_sandbox(context: &Context) -> Option<String> {
+    // A host with another runtime can have containerd too, as a part of Docker.
+    let configured = match runtime::endpoint_or_default() {
+        address if address.contains("crio") => crio::sandbox_image(Root::HOST)?,
+        address if address.contains("containerd") => {
+            Containerd::read(context)?.sandbox_image()?.to_owned()
+        }
+        _ => return None,
+    };
+
+    let sandbox = Reference::new(&configured).to_string();
+    let present = all_at_once(context).or_else(|| Storage::find(Root::HOST).names())?;
+    (!present.contains(&sandbox)).then_some(sandbox)
+}
+
 /// Returns the snapshotter of the kubelet's containers; `ctr run` would use its own default.
 pub(crate) fn snapshotter(context: &Context) -> Option<String> {
     let ask = |words: &[&str]| {
@@ -137,6 +153,25 @@ pub(crate) fn find_program(roots: &[PathBuf], name: &str) -> Option<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use kup_host::module_utils::testing::FakeHost;
+
+    #[test]
+    fn another_pause_image_does_not_replace_the_sandbox_image() {
+        let missing = |present: &str| {
+            let host = FakeHost::new()
+                .program("containerd", "echo '  sandbox_image = \"pause:3.6\"'")
+                .program("ctr", &format!("echo {present}"))
+                .program(
+                    "crictl",
+                    &format!(r#"echo '{{"images":[{{"repoTags":["{present}"]}}]}}'"#),
+                );
+            missing_sandbox(&host.context)
+        };
+
+        let sandbox = "docker.io/library/pause:3.6";
+        assert_eq!(missing("registry.k8s.io/pause:3.10").as_deref(), Some(sandbox));
+        assert_eq!(missing(sandbox), None);
+    }
 
     #[test]
     fn tags_are_parsed_from_crictl() {

@@ -60,6 +60,8 @@ enum Question {
 pub struct PauseImage {
     /// None if the runtime lists no such image.
     pub image: Option<String>,
+    /// The image of the runtime's sandboxes, if the host is known to lack it.
+    pub missing_sandbox: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -164,9 +166,10 @@ impl Module for NodeProbe {
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         Ok(match self.question {
-            Question::PauseImage => {
-                Outcome::from_output(&PauseImage { image: images::pause(context) })
-            }
+            Question::PauseImage => Outcome::from_output(&PauseImage {
+                image: images::pause(context),
+                missing_sandbox: images::missing_sandbox(context),
+            }),
             Question::Kernel => {
                 let is_on = |path| fs::read_to_string(path).is_ok_and(|value| value.trim() != "0");
                 let forwards = FORWARDING.into_iter().any(is_on);

@@ -22,7 +22,6 @@ use kup_host::version::Version;
 use kup_node::directory_probe::{Directories, Storage};
 use kup_node::edits::survey::Survey;
 use kup_node::image_probe::Unavailable;
-use kup_node::image_pull::Pulled;
 use kup_node::join_host::Bundle;
 use kup_node::kubeadm::Checked;
 use kup_node::layout::ADMIN_CONF;
@@ -177,6 +176,7 @@ impl Script {
                 })
             }
             ("node_probe", _) => self.probe(name, &host.system, &arguments["question"]),
+            ("image_pull", _) => json!(host.system.pull(&arguments["images"])),
             ("host_updates", Some(state)) => {
                 host.system.update(state, self.objects.is_cordoned(name))
             }
@@ -259,7 +259,6 @@ impl Script {
                 })
             }
             "image_probe" => json!(Unavailable::default()),
-            "image_pull" => json!(Pulled::default()),
             "slurp" if arguments["src"] == ADMIN_CONF && !is_wiped => {
                 let mut kubeconfig: Json = serde_json::from_str(&self.admin_conf).expect("JSON");
                 if host.fault == Some(Fault::Expired) {
@@ -313,7 +312,10 @@ impl Script {
                     lookup: Some(streak)
                 })
             }
-            Some("pause_image") => json!(PauseImage { image: Some("pause:3.10".to_owned()) }),
+            Some("pause_image") => json!(PauseImage {
+                image: (!system.lacks_pause).then(|| "pause:3.10".to_owned()),
+                missing_sandbox: system.missing_sandbox.clone()
+            }),
             Some("kernel") => json!(Kernel {
                 boot_id: "scripted".to_owned(),
                 forwards: true,

@@ -5,6 +5,7 @@ use serde_json::{Value as Json, json};
 use kup_node::boot_host::Obstacle;
 use kup_node::containerd_change::Usage;
 use kup_node::host_updates::Updates;
+use kup_node::image_pull::Pulled;
 use kup_node::room::Disk;
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -17,6 +18,12 @@ pub(crate) struct System {
     pub(crate) full_disk: Option<Disk>,
     /// Whether no package owns its containerd.
     pub(crate) has_plain_containerd: bool,
+    /// The image of its runtime's sandboxes, if it lacks that.
+    pub(crate) missing_sandbox: Option<String>,
+    /// Whether it cannot pull that image.
+    pub(crate) has_no_registry: bool,
+    /// Whether it has no image for a test pod.
+    pub(crate) lacks_pause: bool,
     /// The states of `host_updates` that have changed it.
     pub(crate) steps: Vec<String>,
 }
@@ -32,6 +39,18 @@ impl System {
             self.updates = None;
         }
         json!(updates)
+    }
+
+    /// Runs `image_pull`.
+    pub(super) fn pull(&mut self, images: &Json) -> Pulled {
+        let images: Vec<String> = serde_json::from_value(images.clone()).expect("images");
+        let missing = self.missing_sandbox.iter().filter(|image| images.contains(image));
+        if self.has_no_registry {
+            let refused = missing.map(|image| (image.clone(), "no route".to_owned())).collect();
+            return Pulled { refused, ..Pulled::default() };
+        }
+        self.missing_sandbox.take_if(|image| images.contains(image));
+        Pulled::default()
     }
 
     pub(super) fn containerd(&self) -> Json {
