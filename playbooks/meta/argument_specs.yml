@@ -347,6 +347,7 @@ argument_specs:
           - node_pressure.ignore
           - own_host.ignore
           - pod_start.ignore
+          - snapshot_version.ignore
         description: "Findings to ignore: an id, or `ID:OBJECT` for one object, such as `budget-blocks-drain:shop/web`. `*` matches any text."
       trial:
         type: bool

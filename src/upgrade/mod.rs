@@ -123,6 +123,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<rollback::trial::RollbackTrial>(),
     spec::<rollback::restore_plan::RestoreCheck>(),
     spec::<rollback::restore_plan::RestorePlan>(),
+    spec::<rollback::snapshot_version::SnapshotVersion>(),
     spec::<trial::Trial>(),
     spec::<verify::api_ready::ApiReady>(),
     spec::<verify::cluster_test::ClusterTest>(),

@@ -55,6 +55,32 @@ fn snapshot_is_restored_on_all_members_or_none() {
 }
 
 #[test]
+fn snapshot_of_another_minor_version_is_refused_before_anything_stops() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1"]);
+    let user = hosts.user(&cluster);
+    let backup = back_up(&user);
+    let restore = user.args("etcd restore --yes").arg(&backup);
+    user.upgrade().run();
+
+    let refused = restore.code(2).run();
+    let ignore = format!("--ignore snapshot-other-version:{}", number(old()));
+    refused.assert_message(&format!("kup-play rollback --to {}", number(old())));
+    refused.assert_message(&ignore);
+    assert_eq!(hosts.callers("static_pods"), [""; 0]);
+
+    fs::copy(backup.join("etcd-snapshot.db"), user.path("alone.db")).expect("cannot copy");
+    let alone = user.args("etcd restore alone.db").code(2).run();
+    alone.assert_message("the version of the snapshot is not known");
+    alone.assert_message("not confirmed");
+
+    // The command in the plan works.
+    let upgrade = format!("upgrade --to {}", number(new()));
+    restore.args(&ignore).run().assert_message(&format!("complete it with: kup-play {upgrade}"));
+    user.args(&upgrade).arg("--yes").run();
+    hosts.assert_version(new());
+}
+
+#[test]
 fn interrupted_restore_is_detected_and_completed() {
     let (cluster, hosts) = Cluster::with_hosts(&MEMBERS);
     let user = hosts.user(&cluster);

@@ -44,6 +44,16 @@
         quiet: true
       run_once: true
 
+    - name: Check that the snapshot is of this version
+      snapshot_version: {path: "{{ kup.opened_backup }}"}
+      register: kup_saved_version
+
+    - name: Show how the versions differ
+      debug:
+        msg: "{{ kup_saved_version.note }}"
+      when: kup_saved_version.note is not none
+      run_once: true
+
     - name: Warn about the members that are left out
       debug:
         msg: >-

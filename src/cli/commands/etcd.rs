@@ -9,6 +9,7 @@ use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::Format;
 use crate::cli::options::common::Common;
 use crate::cli::options::repair::RepairOptions;
+use crate::cli::options::target::IgnoreOptions;
 use crate::cli::runner::procedure::Assignment;
 use crate::cli::runner::question::{self, Question};
 use crate::upgrade::options::quoted;
@@ -70,6 +71,9 @@ enum Command {
         snapshot: PathBuf,
 
         #[command(flatten)]
+        ignore: IgnoreOptions,
+
+        #[command(flatten)]
         repair: RepairOptions,
     },
 }
@@ -93,9 +97,9 @@ pub(super) fn run(options: Options) -> CommandResult {
             invocation.assignments.push(Assignment::new("HOST", "etcd_remove_host", host));
             invocation.run()
         }
-        Command::Restore { snapshot, repair } => {
+        Command::Restore { snapshot, ignore, repair } => {
             let words = format!("etcd restore {}", quoted(&snapshot.display().to_string()));
-            let invocation = repair.invocation(&RESTORE_ETCD).with_words(words);
+            let invocation = repair.invocation(&RESTORE_ETCD).with_words(words).ignoring(&ignore);
             invocation.with_input("FILE", "restore_snapshot", snapshot).run()
         }
     }

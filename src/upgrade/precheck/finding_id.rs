@@ -170,6 +170,7 @@ pub(crate) enum Id {
     RollbackConflict,
     RollbackKindLost,
     RollbackFieldLost,
+    SnapshotOtherVersion,
 }
 
 static DESCRIPTIONS: LazyLock<HashMap<Id, Description>> = LazyLock::new(|| {

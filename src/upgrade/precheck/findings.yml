@@ -1285,3 +1285,14 @@ rollback-field-lost:
     `rollback --trial` found an object with fields that the previous version drops.
   why: After a rollback, these fields have no effect, and the next write to the object loses them.
   fix: Remove the fields that the finding lists before you roll back.
+
+snapshot-other-version:
+  severity: error
+  seen: >-
+    `etcd restore` found that the snapshot's backup is of another minor version than the manifests of the API servers.
+  why: >-
+    The restore would bring back the kube-proxy, the configuration and the stored objects of that version, but not its
+    components.
+  fix: >-
+    Choose a backup of the current version, or first give the cluster the snapshot's version with `kup-play rollback` or
+    `upgrade`. If the API is down, `kup-play recover` restores the version together with the data.

@@ -26,6 +26,7 @@ pub(super) mod restore_plan;
 mod selection;
 #[cfg(test)]
 mod sequences;
+pub(super) mod snapshot_version;
 mod steps;
 mod stopped;
 mod storage;
