@@ -778,11 +778,11 @@ argument_specs:
       rollback_case:
         type: str
         default: ""
-        description: "`C` restores etcd even if it is not necessary."
+        description: "`C` restores etcd even if it is not necessary. Without a prompt, that also needs `rollback_may_restore`."
       rollback_confirm:
         type: bool
         default: false
-        description: Roll back without a prompt. Unlike `--yes`, this also accepts a restore of etcd.
+        description: Roll back without a prompt, as with `--yes`. A restore of etcd also needs `rollback_may_restore`.
       rollback_keep_changes:
         type: bool
         default: true
@@ -845,7 +845,7 @@ argument_specs:
         type: bool
         default: false
         description: >-
-          Allow `rollback --yes` and an automatic rollback to restore etcd, which loses everything written since the backup.
+          Allow a rollback without a prompt, also an automatic one, to restore etcd, which loses everything written since the backup.
 
   restore:
     short_description: Restore of etcd and of objects

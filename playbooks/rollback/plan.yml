@@ -5,8 +5,11 @@
   gather_facts: false
   any_errors_fatal: true
   vars:
+    # Only this setting or the prompt accepts the loss of the writes since the snapshot.
+    kup_lacks_consent: "{{ kup.rollback.phases.etcd and not (rollback_may_restore or kup.rollback.completes_restore) }}"
     # The answer for the first of several versions also counts for the others, unless data are lost.
-    kup_is_confirmed: "{{ rollback_confirm | bool or 'rollback_confirm' in kup.confirmed and not kup.rollback.phases.etcd }}"
+    kup_was_answered: "{{ kup.confirmed | intersect(['rollback_confirm', 'rollback_may_restore']) | length > 0 }}"
+    kup_is_confirmed: "{{ not kup_lacks_consent and (rollback_confirm | bool or kup_was_answered and not kup.rollback.phases.etcd) }}"
   tasks:
     - name: Lock the cluster until the end of the run
       lock_cluster:
@@ -62,7 +65,7 @@
       vars:
         kup_takes_snapshot: "{{ kup.rollback.phases.static_pods }}"
         kup_confirmed: "{{ kup_is_confirmed }}"
-        kup_answer_with: rollback_confirm
+        kup_answer_with: "{{ 'rollback_may_restore' if kup_lacks_consent else 'rollback_confirm' }}"
         kup_question: >-
           Case {{ kup.rollback.case }} ({{ {'A': 'packages', 'B': 'components', 'C': 'snapshot'}[kup.rollback.case] }}):
           {{ 'the cluster' if kup.rollback.control_planes else 'the selected workers' }} will be rolled back to

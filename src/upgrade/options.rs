@@ -5,9 +5,6 @@ use serde_json::Value as Json;
 /// Variable with the ID of a run of the operator, by which a pod finds the journal of earlier ones.
 pub(crate) const OPERATOR_RUN: &str = "operator_run";
 
-/// Variable that is set if only `--yes` has confirmed a rollback. Unlike `rollback_confirm`, it accepts no loss of data.
-pub(crate) const CONFIRMED_BY_YES: &str = "confirmed_by_yes";
-
 /// Variable that is set if a person has confirmed the plan of a fleet. Its clusters get `--yes`, but still stop for a network plugin.
 pub(crate) const ATTENDED: &str = "kup_play_attended";
 

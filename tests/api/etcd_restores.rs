@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::{Call, Cluster, Hosts, Kind};
+use crate::cluster::{Call, Cluster, Hosts, Kind, Moment};
 use crate::support::released::WITH_SHARED_VARIABLES;
 use crate::support::test::{Test, UNREACHABLE};
 use crate::support::versions::{new, number, old};
@@ -99,10 +99,15 @@ fn interrupted_restore_is_detected_and_completed() {
 
     // The first two calls check the snapshot.
     hosts.fail(Call { turn: 2, ..Call::first("cp2", "etcd_snapshot") });
-    rollback.args("-e rollback_case=C").code(2).run();
+    rollback.args("-e rollback_case=C -e rollback_may_restore=true").code(2).run();
     assert_eq!(MEMBERS.map(|name| hosts.host(name).member.restored.is_some()), [true, false, true]);
 
-    // The case is not requested again.
+    // An API server that runs again can have taken writes.
+    hosts.change("cp3", |host| host.member.stopped.retain(|name| name != "kube-apiserver"));
+    rollback.code(2).run().assert_message("which --yes does not confirm");
+    hosts.change("cp3", |host| host.member.stopped.extend(["kube-apiserver".to_owned()]));
+
+    // Neither the case nor the consent is given again.
     let output = rollback.run();
 
     output.assert_message(&format!(
@@ -140,6 +145,13 @@ fn rollback_restores_etcd_only_when_the_user_has_chosen_that() {
     ] {
         refused.assert_message(text);
     }
+    for words in [
+        "rollback.yml",
+        "rollback.yml -e rollback_confirm=true",
+        "rollback --yes -e rollback_case=C",
+    ] {
+        user.args(words).code(2).run().assert_message(accepting);
+    }
     let copy = hosts.user(&cluster).with_released_playbooks(WITH_SHARED_VARIABLES);
     let backups = format!("backup_root={}", user.path("backups").display());
     copy.args("rollback --yes -e").arg(backups).code(2).run().assert_message(accepting);
@@ -151,7 +163,31 @@ fn rollback_restores_etcd_only_when_the_user_has_chosen_that() {
     hosts.assert_version(old());
 
     corrupt();
-    rollback.args("-e rollback_confirm=true").run().assert_message("lost all writes");
+    let asked = user.arg("rollback").run_on_terminal(&[("Type yes", "yes\n")]);
+    asked.assert_message("lose everything written since the snapshot");
+    asked.assert_message("lost all writes");
+}
+
+#[test]
+fn automatic_rollback_restores_etcd_only_with_its_own_setting() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
+    let user = hosts.user(&cluster);
+    hosts.continue_until(Some(Moment::At("cp1", "systemd")));
+    hosts.fail(Call::first("w1", "systemd"));
+
+    let mut run = user.upgrade().args("-e rollback_automatically=true").start();
+    run.wait_until("the pause", || hosts.is_paused());
+    hosts.change("cp1", |host| host.member.is_corrupt = true);
+    hosts.continue_until(None);
+
+    let hint = "-e rollback_may_restore=true confirms in advance";
+    run.exits_with(2).assert_message(hint);
+    user.args("resume --yes -e rollback_confirm=true").code(2).run().assert_message(hint);
+    assert_eq!(hosts.host("cp1").member.restored, None);
+
+    user.args("resume --yes -e rollback_may_restore=true").code(2).run();
+    assert!(hosts.host("cp1").member.restored.is_some());
+    hosts.assert_version(old());
 }
 
 /// Gives the cluster the Nodes of the snapshot: w1 is the first machine with that name, `left` is there, and w2 and w3 are not.

@@ -14,8 +14,7 @@ use crate::cli::options::target::IgnoreOptions;
 use crate::cli::options::{Format, extra_vars};
 use crate::source::Node;
 use crate::upgrade::declarations;
-use crate::upgrade::options::CONFIRMED_BY_YES;
-use crate::upgrade::procedures::{Procedure, ROLLBACK};
+use crate::upgrade::procedures::Procedure;
 use crate::vars::node_of;
 
 /// A playbook that a command runs.
@@ -140,10 +139,6 @@ impl Invocation {
                 );
                 return Err(CommandError::from_options(message).with_hint("remove one of them"));
             }
-        }
-        if ROLLBACK.confirmation.and_then(|setting| chosen.get(setting)) == Some(&Json::Bool(true))
-        {
-            chosen.insert(CONFIRMED_BY_YES.to_owned(), true.into());
         }
         if !chosen.is_empty() {
             variables.push(Json::Object(chosen).to_string());

@@ -11,7 +11,7 @@ use serde_json::json;
 use super::input::Node;
 use super::objects::Recorded;
 use super::{
-    Case, Host, Plan, World, backups, consent, losses, manifests, nodes, packages, preview,
+    Case, Host, Plan, World, backups, consent, losses, manifests, nodes, packages, preview, stopped,
 };
 use crate::actions::call::on_hosts;
 use crate::actions::{
@@ -95,6 +95,9 @@ pub(crate) struct Rollback {
     lines: Vec<String>,
     /// Hosts of the inventory that are not nodes any more.
     left: Vec<String>,
+    /// Whether it completes a restore of etcd whose loss was accepted, and since which no API server has run.
+    #[serde(default)]
+    completes_restore: bool,
 }
 
 fn folder() -> Text {
@@ -190,6 +193,7 @@ impl Action for RollbackPlan {
                     msg: explanation,
                     lines: Vec::new(),
                     left,
+                    completes_restore: false,
                 })
             }
         }
@@ -369,6 +373,7 @@ fn outcome(mut plan: Plan, world: &World, left: Vec<String>) -> Result<Outcome, 
     });
     Ok(output::proving(Rollback {
         table: super::steps::table(world, &plan, &msg),
+        completes_restore: plan.case == Case::C && stopped::is_same_restore(world, &plan),
         plan,
         msg,
         lines,

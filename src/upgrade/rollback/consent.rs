@@ -1,27 +1,24 @@
-//! The user's consent to a restore of etcd, which loses later writes. `--yes` alone does not give it.
+//! The user's consent to a restore of etcd, which loses later writes. Only `rollback_may_restore` or the prompt gives it.
+
+use std::io::{self, IsTerminal};
 
 use super::{Case, Plan, World, stopped};
 use crate::actions::{Context, Error};
-use crate::upgrade::options::{CONFIRMED_BY_YES, quoted};
+use crate::template::Value;
+use crate::upgrade::options::quoted;
 
-/// Returns the reason to stop if nobody has chosen the plan's restore, and nobody will be asked. It reads variables and not
+/// Returns the reason to stop if nobody has accepted the plan's restore, and nobody will be asked. It reads variables and not
 /// arguments, so that it also applies to copies of earlier playbooks.
 pub(super) fn refusal(
     context: &Context,
     world: &World,
     plan: &Plan,
 ) -> Result<Option<String>, Error> {
-    if plan.case != Case::C || world.case == Some(Case::C) || stopped::is_same_restore(world, plan)
+    if plan.case != Case::C
+        || stopped::is_same_restore(world, plan)
+        || is_set(context, "rollback_may_restore")?
+        || !lacks_prompt(context)?
     {
-        return Ok(None);
-    }
-
-    let evaluate = |expression: &str| {
-        let value = context.templar.evaluate(expression, None, &context.scope);
-        value.map_err(|error| Error::failed(error.to_string()))
-    };
-    let is_set = |name: &str| evaluate(&format!("{name} | default(false) | bool"));
-    if !is_set(CONFIRMED_BY_YES)?.is_true() || is_set("rollback_may_restore")?.is_true() {
         return Ok(None);
     }
 
@@ -34,8 +31,9 @@ pub(super) fn refusal(
         ("--prefer ", "rollback_prefer"),
         ("--limit ", "ansible_limit"),
         ("-e rollback_backup=", "rollback_backup"),
+        ("-e rollback_case=", "rollback_case"),
     ] {
-        let value = evaluate(&format!("{variable} | default('', true)"))?.to_string();
+        let value = evaluate(context, &format!("{variable} | default('', true)"))?.to_string();
         if !value.is_empty() {
             command += &format!(" {option}{}", quoted(&value));
         }
@@ -44,9 +42,35 @@ pub(super) fn refusal(
     Ok(Some(format!(
         "it needs a restore of etcd (case C), which --yes does not confirm: {}\n  \
          the snapshot is from {}: {}\n\
-         hint: to accept that, add -e rollback_may_restore=true or -e rollback_case=C:\n  {command}",
+         hint: to accept that, answer the prompt on a terminal, or add -e rollback_may_restore=true:\n  {command}",
         plan.reasons.join("; "),
         plan.taken,
         plan.losses.as_deref().unwrap_or("everything written since then would be lost"),
     )))
+}
+
+/// Returns whether the run would go on without a prompt, or cannot show one.
+fn lacks_prompt(context: &Context) -> Result<bool, Error> {
+    if is_set(context, "kup.only_asks")? {
+        return Ok(false);
+    }
+
+    // An automatic rollback and the operator compute this setting from the plan, so it has no value yet. They never set it for a
+    // restore that nobody has accepted.
+    if matches!(is_set(context, "rollback_confirm"), Ok(true)) {
+        return Ok(true);
+    }
+
+    // An automatic rollback stops at its prompt instead, where a resumed run can continue.
+    let has_own_prompt = evaluate(context, "kup is defined and not kup.is_rolling_back")?.is_true();
+    Ok(has_own_prompt && !context.check && !io::stdin().is_terminal())
+}
+
+fn is_set(context: &Context, variable: &str) -> Result<bool, Error> {
+    Ok(evaluate(context, &format!("{variable} | default(false) | bool"))?.is_true())
+}
+
+fn evaluate(context: &Context, expression: &str) -> Result<Value, Error> {
+    let value = context.templar.evaluate(expression, None, &context.scope);
+    value.map_err(|error| Error::failed(error.to_string()))
 }

@@ -7,7 +7,7 @@ use sha2::Sha256;
 
 use super::{Case, Host, Plan, World};
 use kup_host::module_utils::files::digest_of;
-use kup_node::layout::{MANIFESTS, STOPPED_MANIFESTS};
+use kup_node::layout::{API_SERVER, MANIFESTS, STOPPED_MANIFESTS};
 
 fn describe(name: &str, host: &Host) -> String {
     format!("on {name}, these components are stopped: {}", host.now.stopped.join(", "))
@@ -58,8 +58,12 @@ pub(super) fn problems(world: &World, plan: &Plan) -> Vec<String> {
 
 /// Returns whether a restore of the plan's snapshot has stopped all control plane nodes. The user has then accepted its loss.
 pub(super) fn is_same_restore(world: &World, plan: &Plan) -> bool {
-    let marks: Option<Vec<_>> =
-        world.reachable_control_planes().map(|(_, host)| host.now.restoring.as_deref()).collect();
+    // A restore starts the API servers before the controllers, and nobody has accepted the loss of what they have taken since.
+    let marks = world.reachable_control_planes().map(|(_, host)| {
+        let is_stopped = host.now.stopped.iter().any(|name| name == API_SERVER);
+        host.now.restoring.as_deref().filter(|_| is_stopped)
+    });
+    let marks: Option<Vec<_>> = marks.collect();
     let Some(marks) = marks.filter(|marks| !marks.is_empty()) else { return false };
 
     let own = plan.snapshot.as_deref().and_then(checksum);
@@ -113,6 +117,14 @@ mod tests {
         ] {
             assert_eq!(decide(hosts), Ok((Case::C, false)));
         }
+    }
+
+    #[test]
+    fn consent_ends_when_an_api_server_runs_again() {
+        let mut serving = stopped(Some("abc"));
+        serving.now.stopped = vec!["kube-scheduler".to_owned()];
+
+        assert_eq!(decide([stopped(Some("abc")), serving]), Ok((Case::C, false)));
     }
 
     #[test]

@@ -12,8 +12,8 @@ use crate::vars::error_at;
 
 /// Settings whose other value only switches a step off, so that a copy without the step obeys them.
 const SWITCHES: [&str; 4] = ["keep_edits", "renew_repository_key", "trial", "verify_pod"];
-/// A setting of the verification, which ends a run with any playbooks.
-const OF_THE_PROGRAM: &str = "verify_settle";
+/// Settings that the program reads itself, with any playbooks.
+const OF_THE_PROGRAM: [&str; 2] = ["rollback_may_restore", "verify_settle"];
 const HINT: &str = "make a new copy with kup-play init, or run the command in another directory";
 
 impl Settings<'_> {
@@ -62,6 +62,6 @@ fn has_effect(setting: &UserSetting) -> bool {
 
     converted.as_ref().unwrap_or(value).to_json() != declared.default
         && !SWITCHES.contains(name)
-        && *name != OF_THE_PROGRAM
+        && !OF_THE_PROGRAM.contains(name)
         && !Procedure::is_confirmation(name)
 }

@@ -75,7 +75,7 @@ fn node_is_restored_when_data_or_encryption_are_lost() {
     lab.assert_version(new());
     // The snapshot is restored to the directory that etcd uses.
     lab.kubectl(&["create", "configmap", "later"]);
-    lab.kup("rollback --yes -e rollback_case=C").run();
+    lab.kup("rollback --yes -e rollback_case=C -e rollback_may_restore=true").run();
     lab.assert_objects(&objects);
 }
 

@@ -99,7 +99,7 @@ fn assert_killed_restore_is_completed(lab: &Lab) {
     lab.kubectl(&["create", "configmap", "later"]);
     let user = Lab::user();
     let rollback = lab.play(&user.args("rollback --yes -v"));
-    let mut run = rollback.args("-e rollback_case=C").start();
+    let mut run = rollback.args("-e rollback_case=C -e rollback_may_restore=true").start();
     run.wait_until("the second member", || user.begun("Restore the snapshot", "cp2") > 0);
     run.kill();
 

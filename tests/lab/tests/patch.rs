@@ -27,7 +27,7 @@ fn only_node_is_upgraded_and_restored_with_the_advised_options() {
     assert!(!upgraded.contains("token-of-probes"), "{upgraded}");
     assert_works(&lab, new());
 
-    lab.kup("rollback --yes -e rollback_case=C").args(&options).run();
+    lab.kup("rollback --yes -e rollback_case=C -e rollback_may_restore=true").args(&options).run();
     assert_works(&lab, old());
 }
 

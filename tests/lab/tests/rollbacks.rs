@@ -120,7 +120,8 @@ fn without_backup_certificates_and_new_nodes_are_kept() {
 
     assert_has(&rollback.args("--check -e rollback_case=C").run(), &[&backups]);
     fs::remove_dir_all(&backups).expect("cannot delete the backups");
-    let missing = rollback.args("--yes -e rollback_case=C").code(2).run();
+    let missing =
+        rollback.args("--yes -e rollback_case=C -e rollback_may_restore=true").code(2).run();
     assert_has(&missing, &["it was written to ", &backups]);
     assert_has(&rollback.arg("--yes").code(2).run(), &["kubernetesVersion", "--prefer"]);
     assert_eq!(lab.versions(), [new(), new()]);

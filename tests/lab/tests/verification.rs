@@ -81,7 +81,10 @@ fn replaced_worker_stays_through_a_rollback_with_the_snapshot() {
     let lab = with_replaced_worker();
     let inventory = inventory(&lab, |hosts| hosts.replace(" w1:", " w2:"));
 
-    let output = Lab::user().args("rollback --yes -e rollback_case=C -i").arg(inventory).run();
+    let output = Lab::user()
+        .args("rollback --yes -e rollback_case=C -e rollback_may_restore=true -i")
+        .arg(inventory)
+        .run();
 
     println!("{output}");
     assert_has(&output, &["left since the snapshot: w1", "joined since the snapshot: w2"]);
