@@ -5,6 +5,23 @@
   become: true
   gather_facts: false
   tasks:
+    # The default of upgrade_confirm does not count for a cluster that the user has not named.
+    - when:
+        - kup_play_from_kubeconfig | default(false)
+        - not upgrade_confirm or 'upgrade_confirm' in kup_play_defaults
+        - kup.has_work and kup.tags.upgrades_nodes and 'upgrade_confirm' not in kup.confirmed
+      block:
+        - name: Show the plan
+          debug:
+            msg: "{{ kup.drains.lines }}"
+          when: kup.plan is not none
+          run_once: true
+
+        - name: Ask before an upgrade of the cluster in $KUBECONFIG
+          confirm:
+            question: "The cluster in $KUBECONFIG will be upgraded to {{ kup.path.target | default(kube_version) }}."
+            variable: upgrade_confirm
+
     # The tags have left out the precheck, which asks otherwise.
     - name: Ask before an upgrade without the precheck
       confirm:

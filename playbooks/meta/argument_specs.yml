@@ -174,7 +174,8 @@ argument_specs:
         type: bool
         default: true
         description: >-
-          Start without a prompt. If false, the upgrade shows its plan and asks once; `kup-play upgrade` does that.
+          Start without a prompt. If false, the upgrade shows its plan and asks once; `kup-play upgrade` does that, and so
+          does `upgrade.yml` if its cluster comes from `$KUBECONFIG`, unless you set this yourself.
       ask_before_batch:
         type: bool
         default: false
@@ -886,6 +887,11 @@ argument_specs:
         type: path
         default: /var/backups/kup-play
         description: Directory on the control plane nodes that holds the snapshot during the restore.
+      etcd_upgrade_confirm:
+        type: bool
+        default: false
+        description: >-
+          `upgrade-etcd.yml`: start without a prompt. A run without a terminal needs this only if its cluster comes from `$KUBECONFIG`.
       etcd_image:
         type: str
         default: ""

@@ -79,6 +79,7 @@ Show the plan:
   - Say what will be done
 Ask before changing anything:
   - Ask before anything is changed
+  - Leave time for Ctrl-C
 Roll back the control plane:
   - Roll the control plane back
 Restore the saved configuration:

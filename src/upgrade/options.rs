@@ -8,8 +8,11 @@ pub(crate) const OPERATOR_RUN: &str = "operator_run";
 /// Variable that is set if a person has confirmed the plan of a fleet. Its clusters get `--yes`, but still stop for a network plugin.
 pub(crate) const ATTENDED: &str = "kup_play_attended";
 
-/// Variable that is set if a command has no argument at all.
+/// Variable with which a copy of `maintenance.yml` that has a countdown asks instead.
 pub(crate) const BARE: &str = "kup_play_bare";
+
+/// Variable that is set if only `$KUBECONFIG` names the cluster. No playbook then takes the lack of a terminal for consent.
+pub(crate) const FROM_KUBECONFIG: &str = "kup_play_from_kubeconfig";
 
 /// Variable with the findings of `--ignore`, which are added to `precheck_ignore`.
 pub(crate) const IGNORED: &str = "kup_play_ignored";

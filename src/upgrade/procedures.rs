@@ -26,7 +26,7 @@ pub(crate) struct Procedure {
     pub section: Section,
     /// Setting that `--yes` sets.
     pub confirmation: Option<&'static str>,
-    /// Whether the playbook prompts before its first change. A copy without the prompt is not used.
+    /// Whether the playbook never starts without an answer. A copy without the prompt is not used.
     pub prompts: bool,
     /// Setting that `--to` sets, and the help of the option.
     pub target: Option<(&'static str, &'static str)>,
@@ -95,7 +95,7 @@ pub(crate) const PROCEDURES: &[Procedure] = &[
         "maintenance",
         "Updates the operating system of each node while it is drained, and reboots it if necessary",
     )
-    .with_countdown("maintenance_confirm").with_drains(),
+    .with_optional_prompt("maintenance_confirm").with_drains(),
     Procedure::new("stop", "stop request", "Asks the run that is changing a cluster to stop before its next batch")
         .in_section(Section::Runs)
         .without_lock(),
@@ -129,11 +129,11 @@ impl Procedure {
 
     /// Adds `--yes`, for a playbook that prompts unless this setting is true.
     pub(crate) const fn with_prompt(self, setting: &'static str) -> Self {
-        Self { prompts: true, ..self.with_countdown(setting) }
+        Self { prompts: true, ..self.with_optional_prompt(setting) }
     }
 
-    /// Adds `--yes`, for a playbook that leaves time for Ctrl-C unless this setting is true.
-    const fn with_countdown(self, setting: &'static str) -> Self {
+    /// Adds `--yes`, for a playbook that prompts on a terminal unless this setting is true, and otherwise starts.
+    const fn with_optional_prompt(self, setting: &'static str) -> Self {
         Self { confirmation: Some(setting), ..self }
     }
 

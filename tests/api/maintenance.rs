@@ -5,6 +5,7 @@ use serde_json::json;
 use crate::budgets::blocked_cluster;
 use crate::cluster::{App, Breakpoint, Cluster, Hold, Kind};
 use crate::support::hooks::of_nodes;
+use crate::support::versions::{new, number, old};
 
 #[test]
 fn maintenance_drains_only_the_node_with_work() {
@@ -25,6 +26,51 @@ fn maintenance_drains_only_the_node_with_work() {
     let changed: Vec<_> = recap.map(|line| !line.contains(" changed=0 ")).collect();
     assert_eq!(changed, [false, true, false], "{output}");
     cluster.assert_restored();
+}
+
+#[test]
+fn maintenance_asks_on_a_terminal_and_for_the_cluster_in_kubeconfig() {
+    let cluster = Cluster::start();
+    let nodes = cluster.history(Kind::NODE);
+    let user = cluster.user().file("node.yml", "- ping:");
+    let settings = json!({"node_tasks": user.path("node.yml"), "ansible_connection": "local", "ansible_become": false,
+        "maintenance_packages": false, "maintenance_reboot": "never", "verify_settle": 0});
+    let maintenance = user.args("maintenance -l w1 -e").arg(settings.to_string());
+    let unnamed =
+        maintenance.env("ANSIBLE_INVENTORY", "").env("KUBECONFIG", user.path("kubeconfig"));
+
+    let declined = maintenance.run_on_terminal(&[("Type yes", "no\n")]);
+    assert_eq!(declined.code, Some(2), "{declined}");
+    declined.assert_message("These nodes are drained");
+    unnamed.code(2).run().assert_message("not confirmed; --yes starts without a prompt");
+    assert_eq!(nodes.cordons(), [""; 0]);
+
+    let nodes = cluster.history(Kind::NODE);
+    unnamed.arg("--yes").run();
+    assert_eq!(nodes.cordons(), ["w1"]);
+}
+
+#[test]
+fn playbooks_do_not_start_unasked_on_the_cluster_in_kubeconfig() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1"]);
+    let user = hosts.user(&cluster);
+    let etcd = "upgrade-etcd.yml -e etcd_image=etcd:3.5.26-0";
+    let upgrade = format!("upgrade.yml -e kube_version={}", number(new()));
+    let unnamed = hosts.without_inventory(&user);
+
+    let declined = user.args(etcd).run_on_terminal(&[("Type yes", "no\n")]);
+    assert_eq!(declined.code, Some(2), "{declined}");
+    unnamed.args(etcd).code(2).run().assert_message("-e etcd_upgrade_confirm=true");
+    assert_eq!(hosts.host("cp1").member.image, None);
+    for tags in ["", "--tags upgrade-cp"] {
+        unnamed.args(&upgrade).args(tags).code(2).run().assert_message("-e upgrade_confirm=true");
+    }
+    assert_eq!(hosts.kubelets(), [old()]);
+
+    unnamed.args(&upgrade).args("-e upgrade_confirm=true").run();
+    assert_eq!(hosts.kubelets(), [new()]);
+    unnamed.args(etcd).args("-e etcd_upgrade_confirm=true").run();
+    assert!(hosts.host("cp1").member.image.is_some());
 }
 
 #[test]

@@ -47,13 +47,13 @@
       when: app_checks | length > 0
       run_once: true
 
-    - name: Leave time for Ctrl-C
+    - name: Ask before changing anything
       confirm:
-        question: "The maintenance{{ ' of cluster ' ~ kup_play_cluster if kup_play_cluster else '' }} will start."
+        question: "The maintenance{{ ' of cluster ' ~ kup_play_cluster if kup_play_cluster else '' }} will start, as shown above."
         confirmed: "{{ maintenance_confirm or kup_planned | length == 0 }}"
-        # A command without any argument has found its cluster by itself, so it asks.
-        countdown: "{{ omit if kup_play_bare | default(false) else 10 }}"
-        optional: true
+        variable: maintenance_confirm
+        # Without a terminal, a run starts only if the user has named its cluster.
+        optional: "{{ not kup_play_from_kubeconfig | default(false) }}"
 
     - import_tasks: ../../tasks/download-updates.yml
       any_errors_fatal: true

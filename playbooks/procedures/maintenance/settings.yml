@@ -38,4 +38,4 @@ argument_specs:
       maintenance_confirm:
         type: bool
         default: false
-        description: Start at once. Otherwise a run on a terminal leaves ten seconds for Ctrl-C after its plan.
+        description: Start without a prompt. A run without a terminal needs this only if its cluster comes from `$KUBECONFIG`.

@@ -59,6 +59,13 @@
             images: ["{{ etcd_image }}"]
             fail: always
 
+        - name: Note whether the member returns to an earlier image
+          set_fact: {kup_etcd_returns: "{{ kup_is_earlier }}"}
+
+        - import_tasks: confirm.yml
+          vars: {kup_question: "Members of etcd that do not work will return to the image {{ etcd_image }}."}
+          when: ansible_play_hosts | map('extract', hostvars, 'kup_etcd_returns') | select | list | length > 0
+
         - name: Return a member that does not work to the earlier image
           static_pods: {names: [etcd], state: started, image: "{{ etcd_image }}", timeout: "{{ ready_timeout }}"}
           throttle: 1
@@ -75,11 +82,21 @@
     - name: Prepare the members that are services
       when: etcd_programs | length > 0
       block:
-        # The next task fails unless the host of each member answers.
+        # The check of the members fails unless the host of each one answers.
+        - name: Look for an interrupted installation
+          etcd_archive: {state: settled}
+          check_mode: true
+          ignore_unreachable: true
+          register: kup_etcd_unsettled
+
+        - import_tasks: confirm.yml
+          vars: {kup_question: An interrupted installation of etcd will be finished or undone.}
+          when: ansible_play_hosts | map('extract', hostvars, 'kup_etcd_unsettled') | select('changed') | list | length > 0
+
         - name: Finish an interrupted installation
           etcd_archive: {state: settled}
-          ignore_unreachable: true
           throttle: 1
+          when: kup_etcd_unsettled is changed
 
         - name: Check that all members can get this version
           etcd_cluster: {purpose: upgrade, version: "{{ etcd_programs.version }}"}
@@ -91,19 +108,19 @@
 
     - when: kup_outdated | length > 0
       block:
+        - name: Find a healthy member of etcd
+          etcd_cluster: {purpose: backup}
+          when: etcd_image | length > 0
+
         - name: Show the plan
           debug:
             msg: "etcd gets {{ 'the image ' ~ etcd_image if etcd_image else 'version ' ~ etcd_programs.version }} on {{ kup_outdated | join(', then ') }}."
           run_once: true
 
-        - name: Leave time for Ctrl-C
-          confirm: {question: The upgrade of etcd will start., countdown: 10}
+        - import_tasks: confirm.yml
+          vars: {kup_question: "The upgrade of etcd will start, as shown above."}
 
         - import_tasks: ../../tasks/baseline.yml
-
-        - name: Find a healthy member of etcd
-          etcd_cluster: {purpose: backup}
-          when: etcd_image | length > 0
 
         - import_tasks: ../../tasks/etcd-snapshot.yml
 

@@ -25,8 +25,7 @@ fn with_options(command: clap::Command, procedure: &Procedure) -> clap::Command 
     let to =
         procedure.target.map(|(_, help)| Arg::new(TO).long(TO).value_name("VERSION").help(help));
     let yes = procedure.confirmation.map(|_| {
-        let help = if procedure.prompts { "Start without a prompt" } else { "Start at once" };
-        Arg::new(YES).short('y').long(YES).action(ArgAction::SetTrue).help(help)
+        Arg::new(YES).short('y').long(YES).action(ArgAction::SetTrue).help("Start without a prompt")
     });
     let command = FormatOptions::augment_args(command.args(to).args(yes));
     let command = Common::augment_args(if procedure.has_drains {
@@ -54,7 +53,7 @@ pub(crate) fn parse(
     let mut invocation =
         Invocation::from_procedure(procedure, to.map(String::as_str), yes, common, lock)
             .with_format(FormatOptions::from_arg_matches(matches)?.format, procedure.plan);
-    if procedure.confirmation.is_some() && !procedure.prompts && !matches.args_present() {
+    if procedure.confirmation.is_some() && !procedure.prompts {
         invocation.assignments.push(Assignment::new(procedure.name, BARE, true));
     }
     if procedure.has_drains && matches.get_flag(ASK) {

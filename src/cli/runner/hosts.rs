@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use serde_json::json;
+
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::{self, Common};
 use crate::engine::{LoadError, Prepared, check_hosts};
@@ -9,7 +11,7 @@ use crate::exit_code;
 use crate::report;
 use crate::settings::Config;
 use crate::source::suggest;
-use crate::upgrade::options::quoted;
+use crate::upgrade::options::{FROM_KUBECONFIG, quoted};
 
 /// Variable with the kubeconfigs that kubectl uses.
 const KUBECONFIG: &str = "KUBECONFIG";
@@ -28,6 +30,7 @@ pub(crate) fn use_kubeconfig(common: &mut Common) {
     // The path is recorded, so that a run is resumed on the same cluster. Several files are merged by the client.
     let path = if paths.contains(':') { "" } else { &paths };
     common.inventory.push(format!("cluster:{path}"));
+    common.extra_vars.push(json!({FROM_KUBECONFIG: true}).to_string());
 }
 
 /// Checks that the playbook has hosts, if it needs some.

@@ -11,7 +11,8 @@ use crate::upgrade::procedures::Procedure;
 use crate::vars::error_at;
 
 /// Settings whose other value only switches a step off, so that a copy without the step obeys them.
-const SWITCHES: [&str; 4] = ["keep_edits", "renew_repository_key", "trial", "verify_pod"];
+const SWITCHES: [&str; 5] =
+    ["etcd_upgrade_confirm", "keep_edits", "renew_repository_key", "trial", "verify_pod"];
 /// Settings that the program reads itself, with any playbooks.
 const OF_THE_PROGRAM: [&str; 2] = ["rollback_may_restore", "verify_settle"];
 const HINT: &str = "make a new copy with kup-play init, or run the command in another directory";

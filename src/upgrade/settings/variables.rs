@@ -9,7 +9,7 @@ use super::{RUN, Settings, at};
 use crate::source::{self, Error, suggest};
 use crate::template::Layer;
 use crate::upgrade::declarations;
-use crate::upgrade::options::{ATTENDED, BARE, IGNORED, OPERATOR_RUN};
+use crate::upgrade::options::{ATTENDED, BARE, FROM_KUBECONFIG, IGNORED, OPERATOR_RUN};
 use crate::upgrade::playbooks::builtin::FILES;
 use crate::upgrade::playbooks::copies::has_mark;
 use crate::upgrade::playbooks::current::FORMAT_FILE;
@@ -73,7 +73,8 @@ impl Settings<'_> {
                 || declarations.similar(name).is_some()
                 || name.starts_with("ansible_")
                 || name.starts_with(STATE)
-                || [OPERATOR_RUN, ATTENDED, BARE, IGNORED].contains(&name.as_str());
+                || [OPERATOR_RUN, ATTENDED, BARE, FROM_KUBECONFIG, IGNORED]
+                    .contains(&name.as_str());
             let is_read = || {
                 files.iter().any(|File { variables, .. }| {
                     variables.optional.contains(name)

@@ -19,6 +19,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::{Failure, Reply};
+use serde_json::json;
 
 pub(crate) use self::faults::Fault;
 use self::modules::Files;
@@ -223,6 +224,17 @@ impl Hosts {
             sudo.display()
         );
         user.file("inventory", inventory).current_dir(user.directory())
+    }
+
+    /// Returns the command of a user for whom only `$KUBECONFIG` names the cluster.
+    pub(crate) fn without_inventory(&self, user: &Test) -> Test {
+        let settings = json!({
+            "ansible_connection": "local", "verify_settle": 0, "ansible_become_exe": user.path("sudo"),
+            "ansible_become_flags": format!("{{{{ inventory_hostname }}}} {}", self.port),
+        });
+        user.file("group_vars/all.yml", settings.to_string())
+            .env("ANSIBLE_INVENTORY", "")
+            .env("KUBECONFIG", user.path("kubeconfig"))
     }
 
     /// Gives all hosts the old version again, and forgets their calls.
