@@ -349,6 +349,7 @@ argument_specs:
           - own_host.ignore
           - pod_start.ignore
           - snapshot_version.ignore
+          - verify_versions.ignore
         description: "Findings to ignore: an id, or `ID:OBJECT` for one object, such as `budget-blocks-drain:shop/web`. `*` matches any text."
       trial:
         type: bool

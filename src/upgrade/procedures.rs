@@ -32,8 +32,10 @@ pub(crate) struct Procedure {
     pub target: Option<(&'static str, &'static str)>,
     /// Whether the playbook takes the cluster lock, so that the command has `--break-lock`.
     pub locks: bool,
-    /// Whether the playbook drains nodes in batches, so that the command has `--ignore` and `--ask-before-batch`.
+    /// Whether the playbook drains nodes in batches, so that the command has `--ask-before-batch`.
     pub has_drains: bool,
+    /// Whether the playbook can stop for findings, so that the command has `--ignore`.
+    pub has_findings: bool,
     /// Part of `kup` that has the plan, which `--format json` prints.
     pub plan: Option<&'static str>,
 }
@@ -89,6 +91,7 @@ pub(crate) const PROCEDURES: &[Procedure] = &[
     Procedure::new("backup", "backup", "Backs up a cluster: etcd, all objects, and the files of every host"),
     Procedure::new("verify", "verification", "Checks that a cluster is healthy and all nodes run the same version")
         .with_target("verify_version", "Kubernetes version to expect [default: the first control plane node's version]")
+        .with_findings()
         .without_lock(),
     Procedure::new(
         "maintenance",
@@ -123,6 +126,7 @@ impl Procedure {
             target: None,
             locks: true,
             has_drains: false,
+            has_findings: false,
             plan: None,
         }
     }
@@ -143,7 +147,11 @@ impl Procedure {
     }
 
     const fn with_drains(self) -> Self {
-        Self { has_drains: true, ..self }
+        Self { has_drains: true, ..self.with_findings() }
+    }
+
+    const fn with_findings(self) -> Self {
+        Self { has_findings: true, ..self }
     }
 
     const fn in_section(self, section: Section) -> Self {

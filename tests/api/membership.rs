@@ -44,6 +44,39 @@ fn upgrade_finishes_when_workers_leave_and_join() {
 }
 
 #[test]
+fn worker_that_the_inventory_lacks_is_refused_and_then_reported() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2"]);
+    let user = hosts.user(&cluster);
+    let whole = user.read("inventory");
+    user.file("inventory", whole.replace("\nw2 ", "\n#"));
+    let ignore = "--ignore node-not-in-inventory:w2";
+    let incomplete = format!(
+        "the cluster is not completely upgraded to {}: the inventory lacks w2",
+        number(new())
+    );
+
+    // It has the version of the others.
+    user.arg("verify").run().assert_no_message("not completely");
+    user.upgrade().code(2).run().assert_message("node-not-in-inventory");
+    assert_eq!(hosts.kubelets(), [old(); 3]);
+
+    let output = user.upgrade().args(ignore).run();
+    for text in
+        ["finished a part: 1 node is left", &format!("unlisted {incomplete}"), "upgrades w2, which"]
+    {
+        output.assert_message(text);
+    }
+    let failed = user.arg("verify").code(2).run();
+    failed.assert_message(&incomplete);
+    failed.assert_message(ignore);
+    user.arg("verify").args(ignore).run().assert_message(&incomplete);
+    user.args("verify --limit cp1").run();
+
+    user.file("inventory", whole).upgrade().run().assert_no_message("not completely");
+    hosts.assert_version(new());
+}
+
+#[test]
 fn vanished_canary_is_replaced_and_a_second_one_stops_the_run() {
     let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2", "w3", "w4"]);
     let user = hosts

@@ -28,10 +28,11 @@ fn with_options(command: clap::Command, procedure: &Procedure) -> clap::Command 
         Arg::new(YES).short('y').long(YES).action(ArgAction::SetTrue).help("Start without a prompt")
     });
     let command = FormatOptions::augment_args(command.args(to).args(yes));
+    let command =
+        if procedure.has_findings { IgnoreOptions::augment_args(command) } else { command };
     let command = Common::augment_args(if procedure.has_drains {
         let help = "Ask before each control plane node and each batch of workers";
-        IgnoreOptions::augment_args(command)
-            .arg(Arg::new(ASK).long(ASK).action(ArgAction::SetTrue).help(help))
+        command.arg(Arg::new(ASK).long(ASK).action(ArgAction::SetTrue).help(help))
     } else {
         command
     });
@@ -63,7 +64,7 @@ pub(crate) fn parse(
             true,
         ));
     }
-    Ok(match procedure.has_drains {
+    Ok(match procedure.has_findings {
         true => invocation.ignoring(&IgnoreOptions::from_arg_matches(matches)?),
         false => invocation,
     })

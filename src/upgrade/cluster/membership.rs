@@ -30,6 +30,15 @@ const PAUSE: Duration = Duration::from_secs(2);
 pub(crate) enum Fact {
     Members(Members),
     Departure(Departure),
+    Unlisted(Unlisted),
+}
+
+/// The nodes that an upgrade has left at an older version, because the inventory lacks them.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Unlisted {
+    /// Version of the other kubelets.
+    pub version: String,
+    pub nodes: Vec<String>,
 }
 
 /// The nodes of the plan.
@@ -78,6 +87,21 @@ impl Departure {
             ),
             false => format!("{} has left the cluster", self.host),
         }
+    }
+}
+
+impl Unlisted {
+    pub(crate) fn describe(&self) -> String {
+        format!(
+            "the cluster is not completely upgraded to {}: the inventory lacks {}",
+            self.version,
+            few(&self.nodes)
+        )
+    }
+
+    /// Writes them to the journal, for the result of the run.
+    pub(crate) fn record(self, session: &Session) {
+        record(session, self.describe(), &Fact::Unlisted(self));
     }
 }
 
@@ -146,7 +170,7 @@ impl Membership {
                         (state.members, state.is_recorded) = (Some(members), true);
                     }
                     Some(Fact::Departure(departure)) => state.departures.push(departure),
-                    None => {}
+                    Some(Fact::Unlisted(_)) | None => {}
                 },
                 _ => {}
             }

@@ -160,6 +160,10 @@ impl Precheck {
         let limit = if context.check { Duration::ZERO } else { self.planning.settle.seconds() };
         let poll = Poll::new(limit, PAUSE);
         loop {
+            if let Ok(cluster) = &world.cluster {
+                let joined = context.clusters().membership.joined(&cluster.nodes);
+                world.plan.joined = joined.into_iter().map(|node| node.name().to_owned()).collect();
+            }
             let report = review.report(context, world);
             if !report.may_heal() || poll.has_expired() {
                 return report;

@@ -278,6 +278,7 @@ impl Precheck {
             keeps_order: self.order == Order::Inventory,
             canary: self.planning.canary.as_ref().map(|canary| names.node(&canary.0).to_owned()),
             unselected: BTreeSet::new(),
+            joined: BTreeSet::new(),
             host_work: self.planning.host_work.clone(),
             names: names.clone(),
             stepwise: self.stepwise.0,

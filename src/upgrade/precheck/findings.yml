@@ -132,10 +132,12 @@ node-missing:
   fix: Join the host to the cluster, correct its name or address in the inventory, or remove it from the inventory.
 
 node-not-in-inventory:
-  severity: error for a control plane node, otherwise warning
-  seen: The cluster has a node that the inventory does not list.
+  severity: error; warning for a worker that has the target or has joined during the run, and for any worker with `--limit`
+  seen: The cluster has a node that the inventory does not list. `verify` fails for such a node if its kubelet is older.
   why: The node would stay at the old version. On a control plane node, so would the API server.
-  fix: Add the node to the group `kube_control_plane` or `kube_node` in the inventory.
+  fix: >-
+    Add the node to the group `kube_control_plane` or `kube_node` in the inventory. If an autoscaler replaces it, ignore the
+    finding. The summary and `verify` then still say that the cluster is not completely upgraded.
 
 node-in-other-group:
   severity: error

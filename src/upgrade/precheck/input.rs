@@ -63,6 +63,8 @@ pub(crate) struct Plan {
     pub keeps_order: bool,
     /// Nodes of the inventory that `--limit` leaves out.
     pub unselected: BTreeSet<String>,
+    /// Nodes that have joined during the run, which can be in its round for a later version.
+    pub joined: BTreeSet<String>,
     /// The work on the operating systems, by the names of the hosts.
     pub host_work: HostsWork,
     pub names: Arc<NodeNames>,

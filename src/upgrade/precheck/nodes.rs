@@ -116,7 +116,7 @@ fn node_findings(world: &World, node: &Node) -> Vec<Finding> {
     } else if !world.plan.is_known(host) {
         found.push(match world.plan.left_out.iter().find(|other| is_node_of(node, other)) {
             Some(other) => in_other_group(world, node, other),
-            None => not_in_inventory(node),
+            None => not_in_inventory(world, node),
         });
     }
     if !node.is_ready() && world.plan.leaves_out_worker(host) {
@@ -183,15 +183,19 @@ fn in_other_group(world: &World, node: &Node, other: &LeftOut) -> Finding {
     Finding::error(Id::NodeInOtherGroup, node.name(), evidence).fix(fix)
 }
 
-fn not_in_inventory(node: &Node) -> Finding {
+fn not_in_inventory(world: &World, node: &Node) -> Finding {
     let control_plane = node.is_control_plane();
-    let (what, stays) = match control_plane {
-        true => ("control plane node", "its API server would stay at the old version"),
-        false => ("node", "it would stay at the old version"),
+    let is_outdated = node.kubelet() < Some(world.plan.last.unwrap_or(world.target));
+    let (what, stays) = match (control_plane, is_outdated) {
+        (true, _) => ("control plane node", "its API server would stay at the old version"),
+        (false, true) => ("node", "it would stay at the old version"),
+        (false, false) => ("node", "its kubelet has the version already"),
     };
+    // With --limit, the user has asked for only a part of the upgrade.
+    let is_expected = world.plan.unselected.is_empty() && !world.plan.joined.contains(node.name());
     let evidence = format!("the {what} is not in the inventory: {stays}");
     Finding::warning(Id::NodeNotInInventory, node.name(), evidence)
-        .error_if(control_plane)
+        .error_if(control_plane || is_outdated && is_expected)
         .fix("add it to the group kube_control_plane or kube_node in the inventory")
 }
 
@@ -277,7 +281,21 @@ mod tests {
             [Id::NodeMissing, Id::NodeMissing, Id::NodeNotInInventory, Id::NodeNotInInventory]
         );
         assert!(found[1].evidence.contains("10.0.0.5 belongs to node ip-10-0-0-5"));
-        assert!(found[2].stops() && !found[3].stops());
+        assert!(found[2].stops() && found[3].stops());
+    }
+
+    #[test]
+    fn unlisted_worker_stops_only_a_whole_upgrade_that_it_lacks() {
+        let stops = |kubelet: &str, change: fn(&mut World)| {
+            let mut world = world("1.21.2", &["a"], &["b"]);
+            change(&mut world);
+            not_in_inventory(&world, &node("c", kubelet)).stops()
+        };
+
+        assert!(stops("v1.20.2", |_| {}));
+        assert!(!stops("v1.21.2", |_| {}));
+        assert!(!stops("v1.20.2", |world| world.plan.unselected = ["b".to_owned()].into()));
+        assert!(!stops("v1.20.2", |world| world.plan.joined = ["c".to_owned()].into()));
     }
 
     #[test]

@@ -15,9 +15,11 @@ use crate::actions::{
 use crate::kubernetes::pod::PodDetail;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Node, Query, components, node};
+use crate::upgrade::cluster::membership::Unlisted;
 use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::plan::cluster_configuration;
+use crate::upgrade::precheck::{Id, Ignore};
 use crate::upgrade::rollback::left_out::{is_newer, oldest_served, skew_violation};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{Milestone, SchemaOf, schema_of};
@@ -31,7 +33,9 @@ use kup_node::layout::{COMPONENTS, STATIC_PODS};
 const PAUSE: Duration = Duration::from_secs(3);
 
 /// Checks that the nodes of the inventory and all control plane components have the expected version and are Ready, that kube-proxy
-/// is not newer than the API servers, and that no run has left a node cordoned. Nodes that `--limit` leaves out do not count. In check mode, checks nothing.
+/// is not newer than the API servers, and that no run has left a node cordoned. Nodes that `--limit` leaves out do not count.
+/// An older kubelet outside the inventory fails a verification on its own; an upgrade lists it in its summary. In check mode,
+/// checks nothing.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct VerifyVersions {
@@ -58,6 +62,9 @@ pub(crate) struct VerifyVersions {
     /// whose kubelet is newer than an API server. Default: false.
     #[serde(default)]
     rollback: Flag,
+    /// Findings to ignore, as in `precheck`. With `node-not-in-inventory:NODE`, that node only causes a warning. Default: none.
+    #[serde(default)]
+    ignore: TextList,
 }
 
 /// A reason why the cluster is not as expected.
@@ -96,7 +103,12 @@ impl Action for VerifyVersions {
                 "cannot verify the cluster: --limit selects none of its nodes",
             ));
         }
-        let left_out: BTreeSet<_> = &names.nodes::<BTreeSet<_>>(&all) - &selected;
+        let listed: BTreeSet<_> = names.nodes(&all);
+        let left_out = &listed - &selected;
+        let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
+        // An upgrade has refused unlisted nodes at its start, or was told to go on. `--limit` asks about only some nodes.
+        let is_upgrade = context.clusters().guard.holds_lock();
+        let demands_all = !is_upgrade && left_out.is_empty();
         let exempt: Vec<_> = names.nodes(&self.any_kubelet.0);
         let query =
             Query::default().with_labels(&format!("component in ({})", STATIC_PODS.join(",")));
@@ -114,11 +126,12 @@ impl Action for VerifyVersions {
                 .filter_map(|node| skew_violation(node, served))
                 .map(|text| Problem { text, may_heal: false })
                 .collect();
-            // Other nodes were not changed.
-            nodes.retain(|node| selected.contains(node.name()));
             let kubelet =
                 Some(self.kubelet_version.0.trim_start_matches('v')).filter(|it| !it.is_empty());
             let kubelet = if self.kubelets.0 { kubelet.unwrap_or(&own) } else { "" };
+            let unlisted = self.unlisted(context, &nodes, &listed, kubelet);
+            // Other nodes were not changed.
+            nodes.retain(|node| selected.contains(node.name()));
             let waits = poll.elapsed() < NODE_TIME;
             let mut pods: Vec<PodDetail> = api.all(Some("kube-system"), &query).await?;
             pods.retain(|pod| !left_out.contains(&pod.spec.node_name));
@@ -142,7 +155,13 @@ impl Action for VerifyVersions {
             if self.configuration.0 {
                 problems.extend(reverted(&cluster_configuration(&api).await?, version));
             }
-            let mut warnings = Vec::new();
+            let mut warnings = Vec::from_iter(unlisted.as_ref().map(Unlisted::describe));
+            problems.extend(
+                unlisted
+                    .iter()
+                    .filter(|_| demands_all)
+                    .filter_map(|found| unlisted_problem(found, &ignore)),
+            );
             match Box::pin(proxy_skew::check(&api)).await? {
                 Some(Skew::TooNew(text)) => problems.push(Problem { text, may_heal: false }),
                 Some(Skew::TooOld(text)) => warnings.push(text),
@@ -150,6 +169,9 @@ impl Action for VerifyVersions {
             }
             if problems.is_empty() || context.check {
                 warnings.extend(nodes.iter().filter_map(left_cordoned).map(|problem| problem.text));
+                if let Some(unlisted) = unlisted.filter(|_| is_upgrade) {
+                    unlisted.record(&context.session);
+                }
                 let evidence = Box::pin(super::versions::evidence(&api)).await;
                 let outcome = Outcome::from_output(&Verified { version, emulates })
                     .with_milestones([evidence])
@@ -167,6 +189,27 @@ impl Action for VerifyVersions {
 }
 
 impl VerifyVersions {
+    /// Returns the nodes outside the inventory that have an older kubelet, except for those that no run is meant to upgrade.
+    fn unlisted(
+        &self,
+        context: &Context,
+        nodes: &[Node],
+        listed: &BTreeSet<String>,
+        kubelet: &str,
+    ) -> Option<Unlisted> {
+        let version = Version::parse(kubelet).filter(|_| !self.rollback.0 && !listed.is_empty())?;
+        let joined = context.clusters().membership.joined(nodes);
+        let older = nodes.iter().filter(|node| {
+            !listed.contains(node.name())
+                && !node.is_windows()
+                && joined.iter().all(|other| other.name() != node.name())
+                && node.kubelet() < Some(version)
+        });
+
+        let nodes: Vec<_> = older.map(|node| node.name().to_owned()).collect();
+        (!nodes.is_empty()).then(|| Unlisted { version: version.to_string(), nodes })
+    }
+
     /// Returns the expected version, without `v`.
     fn expected(&self, nodes: &[Node], host: &str) -> Result<String, Error> {
         let own = nodes.iter().find(|node| node.name() == host);
@@ -179,6 +222,21 @@ impl VerifyVersions {
             Error::failed(format!("cannot determine the version: the cluster has no node {host}"))
         })
     }
+}
+
+/// Returns the problem of the unlisted nodes that the user does not ignore.
+fn unlisted_problem(unlisted: &Unlisted, ignore: &[Ignore]) -> Option<Problem> {
+    let id = Id::NodeNotInInventory;
+    let demanded =
+        unlisted.nodes.iter().filter(|node| !ignore.iter().any(|ignore| ignore.covers(id, node)));
+    let findings: Vec<_> = demanded.map(|node| format!("{id}:{node}")).collect();
+
+    let text = format!(
+        "{}\nhint: add the hosts to the inventory and upgrade them, or add --ignore {}",
+        unlisted.describe(),
+        findings.join(",")
+    );
+    (!findings.is_empty()).then_some(Problem { text, may_heal: false })
 }
 
 /// Returns the problem of a node that a run has not returned to service, or that has failed its test there.

@@ -22,6 +22,18 @@ impl RunReport {
         self.departures.iter().any(|departure| departure.node == node)
     }
 
+    /// Returns the nodes that lack the run's last version, because the inventory lacks them.
+    pub(super) fn unlisted_nodes(&self) -> &[String] {
+        match &self.unlisted {
+            Some(unlisted)
+                if self.to.as_ref() == Some(&unlisted.version) && self.rolled_back.is_none() =>
+            {
+                &unlisted.nodes
+            }
+            _ => &[],
+        }
+    }
+
     /// Describes these nodes, each line with a label.
     pub(super) fn membership_lines(&self) -> Vec<(&'static str, String)> {
         let (drained, others): (Vec<_>, Vec<_>) =
@@ -32,6 +44,9 @@ impl RunReport {
             let hosts = few(others.iter().map(|departure| &departure.host));
             lines.push(("gone", format!("{hosts}: no longer in the cluster, and left out")));
         }
+
+        let unlisted = self.unlisted.as_ref().filter(|_| !self.unlisted_nodes().is_empty());
+        lines.extend(unlisted.map(|unlisted| ("unlisted", unlisted.describe())));
 
         let mut by_version = BTreeMap::<_, Vec<_>>::new();
         for (node, version) in self.outcome.iter().flat_map(|result| &result.joined) {

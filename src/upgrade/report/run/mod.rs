@@ -34,7 +34,7 @@ use crate::events::Status;
 use crate::journal::{History, State, Summary};
 use crate::kubernetes::run_result::{RunResult, Work};
 use crate::upgrade::cluster::lock::Outdated;
-use crate::upgrade::cluster::membership::Departure;
+use crate::upgrade::cluster::membership::{Departure, Unlisted};
 use crate::upgrade::precheck::Finding;
 use crate::upgrade::procedures::REHEARSE;
 use evidence::Evidence;
@@ -199,6 +199,9 @@ pub(crate) struct RunReport {
     /// Workers that have left the cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     departures: Vec<Departure>,
+    /// Nodes that lack the version, and that the inventory lacks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unlisted: Option<Unlisted>,
     pub nodes: Vec<Node>,
     /// Number of pods by how often they moved.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]

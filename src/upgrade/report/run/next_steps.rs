@@ -2,6 +2,7 @@
 
 use super::{Kind, NextStep, Remedy, RunReport};
 use crate::journal::State;
+use crate::upgrade::lists::few;
 use crate::upgrade::options::{ignoring_checks, quoted};
 
 impl RunReport {
@@ -81,6 +82,13 @@ impl RunReport {
         };
         words += &self.part_options;
 
+        let unlisted = self.unlisted_nodes();
+        if self.left.iter().all(|node| unlisted.contains(node)) {
+            return self.step(
+                &words,
+                &format!("upgrades {}, which the inventory has to list", few(unlisted)),
+            );
+        }
         if self.absent.len() == self.left.len() {
             return self.step(&words, "upgrades the rest, once it is Ready again");
         }

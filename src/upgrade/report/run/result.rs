@@ -27,13 +27,14 @@ impl RunReport {
     pub(crate) fn derive_result(&self, look: Option<Look>) -> RunResult {
         let work = self.work();
         let wanted = self.to.as_deref().and_then(Version::parse);
-        let left = match look.as_ref().zip(wanted) {
+        let mut left = match look.as_ref().zip(wanted) {
             // A soak leaves all kubelets as they are.
             Some((look, wanted)) if work.is_upgrade() && self.emulates.is_none() => {
                 look.nodes.older_than(wanted)
             }
             _ => self.left.clone(),
         };
+        left.extend_from_slice(self.unlisted_nodes());
 
         RunResult {
             work,

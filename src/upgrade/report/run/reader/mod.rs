@@ -261,9 +261,13 @@ impl Reader {
                     self.report.outdated = Some(outdated);
                 }
                 let now = self.clock.at(at);
-                if let Some(Fact::Departure(departure)) = Fact::from_note(data.as_ref()) {
-                    self.nodes.departed(&departure.node, now, at);
-                    self.report.departures.push(departure);
+                match Fact::from_note(data.as_ref()) {
+                    Some(Fact::Departure(departure)) => {
+                        self.nodes.departed(&departure.node, now, at);
+                        self.report.departures.push(departure);
+                    }
+                    Some(Fact::Unlisted(unlisted)) => self.report.unlisted = Some(unlisted),
+                    Some(Fact::Members(_)) | None => {}
                 }
             }
             Record::Note { at, text, failure, .. } => {
