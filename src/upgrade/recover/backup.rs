@@ -12,6 +12,7 @@ use crate::actions::Error;
 use crate::kubernetes::Node;
 use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
 use crate::upgrade::backup::{self, HOST_DESCRIPTION, HOST_FILES, SNAPSHOT, SNAPSHOT_SUM, STATE};
+use crate::upgrade::inventory::own_files::backup_roots;
 use crate::upgrade::lists::counted;
 use kup_host::module_utils::packages::KUBERNETES;
 use kup_host::paths;
@@ -223,7 +224,8 @@ impl Backup {
 pub(super) fn later_backups(directory: &Path, own: &Cluster) -> Vec<(PathBuf, Version)> {
     let directory = std::path::absolute(directory).unwrap_or_else(|_| directory.to_owned());
     let root = directory.ancestors().nth(if directory.ends_with(FINAL_BACKUP) { 2 } else { 1 });
-    let entries = root.into_iter().flat_map(fs::read_dir).flatten().flatten();
+    let entries =
+        root.into_iter().flat_map(backup_roots).flat_map(fs::read_dir).flatten().flatten();
     let paths = entries.flat_map(|entry| [entry.path().join(FINAL_BACKUP), entry.path()]);
 
     let mut found = BTreeMap::new();

@@ -11,6 +11,7 @@ use crate::actions::Error;
 use crate::journal;
 use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
 use crate::upgrade::backup::{SNAPSHOT, SNAPSHOT_SUM};
+use crate::upgrade::inventory::own_files::backup_roots;
 use kup_host::format::Unreadable;
 use kup_host::paths;
 use kup_host::version::Version;
@@ -32,7 +33,7 @@ pub(super) fn named(directory: &str) -> Result<Backup, Error> {
 /// Returns the backups in a directory, and those that the hosts know, if this machine has them. Reports
 /// those that cannot be read.
 pub(super) fn all(root: &str, world: &World, warn: impl Fn(String)) -> Result<Vec<Backup>, Error> {
-    let roots = [paths::expand_home(root)].into_iter().chain(earlier_places());
+    let roots = backup_roots(&paths::expand_home(root)).into_iter().chain(earlier_places());
     let entries = roots.filter_map(|root| match std::fs::read_dir(&root) {
         Err(error) if !is_absent(&error) => {
             warn(format!("cannot read the backups in {}: {error}", root.display()));
