@@ -266,6 +266,7 @@ fn upgrade_and_add_ghost() -> (Cluster, Hosts, Test) {
     user.upgrade().run();
     cluster.register_node("gone", "127.0.1.99");
     let restore = user.args("rollback --yes -v -e rollback_case=C -e ready_timeout=20");
+    let restore = restore.args("-e rollback_may_restore=true");
     (cluster, hosts, restore)
 }
 
