@@ -7,6 +7,7 @@ mod backup;
 mod bluegreen;
 pub(crate) mod cluster;
 pub(crate) mod declarations;
+mod drain;
 mod edits;
 pub(crate) mod guard;
 pub(crate) mod inventory;
@@ -77,6 +78,8 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<bluegreen::plan::BluegreenPlan>(),
     spec::<bluegreen::readiness::BluegreenReadiness>(),
     spec::<bluegreen::traffic::BluegreenTraffic>(),
+    spec::<drain::k8s_drain::K8sDrain>(),
+    spec::<drain::kubectl_drain::KubectlDrain>(),
     spec::<keep_edits::KeepEdits>(),
     spec::<guard::awaiting_nodes::AwaitingNodes>(),
     spec::<guard::gate::UpgradeGuard>(),

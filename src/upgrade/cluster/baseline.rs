@@ -129,7 +129,7 @@ pub(crate) fn purpose(context: &Context) -> Option<Purpose> {
 }
 
 /// Opens the baseline before the first kubeadm or drain of an upgrade. If that fails, the run continues without it.
-pub(super) async fn open_before(module: &Declaration, context: &Context) {
+pub(crate) async fn open_before(module: &Declaration, context: &Context) {
     let is_change = matches!(module.part, Part::Kubernetes | Part::Drain);
     if !is_change || purpose(context).and_then(Purpose::target).is_none() {
         return;

@@ -59,8 +59,6 @@ pub(super) static ACTIONS: &[Spec<OnController>] = &[
     spec::<k8s::K8sService>(),
     spec::<k8s::K8sTaint>(),
     spec::<k8s::info::K8sInfo>(),
-    spec::<k8s::kubectl_drain::K8sDrain>(),
-    spec::<k8s::kubectl_drain::KubectlDrain>(),
     spec::<lock_cluster::LockCluster>(),
     spec::<node_test::NodeTest>(),
     spec::<k8s::Rollout>(),

@@ -1,17 +1,11 @@
 //! Module `k8s`: creates, changes and deletes objects of a cluster.
 
 mod cluster_info;
-mod cordons;
 mod definitions;
-pub(crate) mod drain;
 pub(crate) mod drain_arguments;
-mod drain_outcomes;
-mod drain_progress;
-mod drain_results;
 mod hidden;
 pub(crate) mod info;
 mod json_patch;
-pub(crate) mod kubectl_drain;
 mod log;
 mod revisions;
 mod rollback;

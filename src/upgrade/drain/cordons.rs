@@ -1,7 +1,7 @@
 //! The cordons of `kubectl_drain`, with their records in the journal and their cleanup.
 
-use super::drain_results::Named;
 use super::kubectl_drain::State;
+use super::results::Named;
 use crate::actions::{Context, Error, Milestone, Outcome};
 use crate::kubernetes::{Api, node};
 use crate::upgrade::cluster::node_test::Tester;

@@ -12,11 +12,9 @@ use serde_json::{Map, json};
 use tokio::sync::Notify;
 
 use super::cordons::{self, cordon, uncordon};
-pub(crate) use super::drain::K8sDrain;
-use super::drain_arguments::DrainArguments;
-use super::drain_outcomes::{self, drained, undrained};
-use super::drain_progress::Reporter;
-use super::drain_results::{Completed, Evictions, Named, Preview, Remaining};
+use super::outcomes::{self, drained, undrained};
+use super::progress::Reporter;
+use super::results::{Completed, Evictions, Named, Preview, Remaining};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Part, Repeat,
 };
@@ -27,6 +25,7 @@ use crate::kubernetes::node_test::Measurement;
 use crate::kubernetes::recreation::Accepted;
 use crate::kubernetes::{Api, health, node};
 use crate::template;
+use crate::upgrade::cluster::k8s::drain_arguments::DrainArguments;
 use crate::upgrade::cluster::selectors::Selectors;
 use crate::upgrade::cluster::stop::stop;
 use crate::upgrade::cluster::{self, ClusterContext, lock};
@@ -276,7 +275,7 @@ impl KubectlDrain {
         if is_done && self.skip_accepted.0 && !node::get(api, name).await?.is_cordoned() {
             uncordon(api, name, cluster, context).await?;
             context.clusters().baseline.memory().ignored.insert(health::node_object(name));
-            return Ok(drain_outcomes::accepted(name));
+            return Ok(outcomes::accepted(name));
         }
 
         let mut options = self.options();
@@ -315,7 +314,7 @@ impl KubectlDrain {
             Ok(result) => result,
             Err(DrainError::Skipped(skipped)) => {
                 uncordon(api, name, cluster, context).await?;
-                return Ok(drain_outcomes::skipped(name, &skipped));
+                return Ok(outcomes::skipped(name, &skipped));
             }
             Err(error) => return Err(undrained(name, error)),
         };
@@ -323,7 +322,7 @@ impl KubectlDrain {
         if !self.is_like_ansible
             && node::find(api, name).await?.is_some_and(|node| !node.is_cordoned())
         {
-            return Err(drain_outcomes::uncordoned(name, &result));
+            return Err(outcomes::uncordoned(name, &result));
         }
         if let Some(worked) = &self.worked {
             node::require_test(api, name, worked).await?;
@@ -349,7 +348,7 @@ impl KubectlDrain {
         Ok(outcome
             .with_milestones(is_renamed.then(|| Milestone::NodeName { node: name.to_owned() }))
             .with_milestones([drained(name, &result)])
-            .with_milestones(drain_outcomes::minorities(&result))
+            .with_milestones(outcomes::minorities(&result))
             .with_output(&Named { name })
             .with_output(&Evictions::new(&result, false))
             .with_output(&Completed::from(&result))

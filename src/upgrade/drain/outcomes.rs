@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use serde_json::json;
 
-use super::drain_results::{Evictions, Named, Remaining};
+use super::results::{Evictions, Named, Remaining};
 use crate::actions::{Error, Failure, Milestone, Outcome, hinted};
 use crate::kubernetes::drain::{DrainError, DrainResult, PodStatus, Survivor};
 use crate::kubernetes::recreation::FINDING;
