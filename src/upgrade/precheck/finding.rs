@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use super::finding_id::Id;
+use crate::upgrade::options::quoted;
 
 /// Number of objects that a line of the output names.
 pub(super) const NAMED: usize = 8;
@@ -75,6 +76,17 @@ impl Finding {
 
     pub(crate) fn fix(self, fix: impl Into<String>) -> Self {
         Self { fix: fix.into(), ..self }
+    }
+
+    /// Sets the fix, followed by the option that accepts the finding instead.
+    pub(crate) fn fix_or_accept(self, fix: &str) -> Self {
+        let fix = format!("{fix}; or accept that with {}", self.option());
+        self.fix(fix)
+    }
+
+    /// Returns the option that ignores only this finding.
+    pub(crate) fn option(&self) -> String {
+        format!("--ignore {}", quoted(&format!("{}:{}", self.id, self.object)))
     }
 
     pub(crate) fn affecting(self, objects: impl IntoIterator<Item = String>) -> Self {

@@ -93,6 +93,7 @@ pub(crate) fn check_last_version(world: &World, has_packages: bool) -> Vec<Findi
         version_changes::check,
         object_changes::check,
         addons::check,
+        versions::check_defect,
     ];
     let clusters = world.cluster.iter();
     let found = clusters

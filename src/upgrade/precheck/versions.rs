@@ -39,6 +39,12 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     found
 }
 
+/// Checks the last version of an upgrade in steps for a defect.
+pub(super) fn check_defect(world: &World, cluster: &Cluster) -> Vec<Finding> {
+    let current = Version::parse(&cluster.version);
+    current.and_then(|current| defect(current, world.target)).into_iter().collect()
+}
+
 /// Returns the finding for a refusal, unless another check reports its cause.
 fn refused(world: &World, cluster: &Cluster, refusal: &Refusal) -> Option<Finding> {
     let (id, fix) = match refusal {
@@ -158,7 +164,7 @@ fn defect(current: Version, target: Version) -> Option<Finding> {
     let evidence = format!("v{target} has a defect: {} ({})", defect.harm, defect.source);
     let next = Version { patch: defect.last.patch + 1, ..defect.last };
     let fix = format!("upgrade to v{next} or later instead");
-    Some(Finding::warning(Id::TargetDefect, "cluster", evidence).fix(fix))
+    Some(Finding::error(Id::TargetDefect, "cluster", evidence).fix_or_accept(&fix))
 }
 
 /// Reports a kubelet that is newer than the oldest API server, unless it is also newer than the target.
@@ -255,7 +261,11 @@ mod tests {
             check(&world(target, &[], &[]), &cluster)
         };
         let found = from("v1.36.3", "1.37.2");
-        assert!(ids(&found) == [Id::TargetDefect] && found[0].fix.contains("v1.37.3"));
+        assert!(ids(&found) == [Id::TargetDefect] && found[0].stops());
+        assert!(
+            found[0].fix.contains("v1.37.3")
+                && found[0].fix.ends_with("--ignore target-defect:cluster")
+        );
         assert_eq!(from("v1.36.3", "1.37.3"), []);
         assert_eq!(ids(&from("v1.37.2", "1.37.2")), [Id::NothingToDo]);
     }
