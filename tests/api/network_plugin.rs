@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 
 use crate::cluster::{Cluster, Hosts, Kind};
 use crate::support::test::Test;
-use crate::support::versions::{after_next, minor_number, new};
+use crate::support::versions::{after_next, minor_number, new, old};
 
 const CONFIRM: [(&str, &str); 1] = [("Type yes", "yes\n")];
 
@@ -16,6 +16,10 @@ fn release(tag: &str) -> Json {
 
 /// Starts a cluster whose plugin supports only the next minor version, until it gets v1.1.
 fn start() -> (Cluster, Hosts, Test) {
+    start_with_support_until(new())
+}
+
+fn start_with_support_until(version: &str) -> (Cluster, Hosts, Test) {
     let cluster = Cluster::start();
     let hosts = cluster.hosts();
     cluster.deploy_daemon_set("net");
@@ -27,7 +31,7 @@ fn start() -> (Cluster, Hosts, Test) {
             && status["numberReady"] == 3
     });
 
-    let releases = json!({"v1.0": format!("1.20-1.{}", minor_number(new())), "v1.1": "1.20+"});
+    let releases = json!({"v1.0": format!("1.20-1.{}", minor_number(version)), "v1.1": "1.20+"});
     let addons = json!({"precheck_addons": {"Net": {"images": ["net"], "network": true, "releases": releases}}});
     let user = hosts.user(&cluster).file("group_vars/all.yml", addons.to_string());
     (cluster, hosts, user)
@@ -67,14 +71,16 @@ fn hook_upgrades_the_plugin_in_the_place_of_the_stop() {
 }
 
 #[test]
-fn run_without_a_prompt_only_warns() {
-    let (_cluster, hosts, user) = start();
+fn run_without_a_prompt_goes_only_one_version_beyond_the_range() {
+    let (_cluster, hosts, user) = start_with_support_until(old());
     let last = after_next();
+    let upgrade = user.args("upgrade --yes --to").arg(&last);
 
-    let output = user.args("upgrade --yes --to").arg(&last).run();
+    upgrade.code(99).run().assert_message(&format!("Before {last}: the run stops until Net"));
+    assert_eq!(format!("v{}", hosts.host("cp1").components["kube-apiserver"]), new());
 
-    output.assert_message("addon-unsupported");
-    assert!(!output.contains("the run stops until"), "{output}");
+    upgrade.code(2).run().assert_message("--ignore addon-unsupported:Net");
+    upgrade.args("--ignore addon-unsupported:Net").run();
     assert_eq!(hosts.kubelets(), vec![last; 3]);
 }
 

@@ -6,6 +6,7 @@ use std::path::Path;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::addons::Tolerance;
 use super::changes::Changes;
 use super::conditions::Selections;
 use super::drains::settings::DrainSettings;
@@ -88,9 +89,12 @@ pub(crate) struct Precheck {
     /// The upgrade runs the module `network_plugin`, whose stops the plan shows. Default: false.
     #[serde(default)]
     pub(super) stops: Flag,
-    /// The upgrade has no prompt, and therefore none of these stops. Default: false.
+    /// The upgrade has no prompt, as in `network_plugin`. Default: false.
     #[serde(default)]
     pub(super) unattended: Flag,
+    /// The run has completed an earlier minor version, so `network_plugin` judges the plugin. Default: false.
+    #[serde(default)]
+    pub(super) repeated: Flag,
     /// Address of Prometheus, as in `upgrade_guard`. Default: alerts are not checked.
     #[serde(default)]
     pub(super) prometheus_url: Text,
@@ -286,7 +290,8 @@ impl Precheck {
             step: self.step,
             last: None,
             kubelet_steps: self.kubelet_steps,
-            stops: self.stops.0 && !self.unattended.0,
+            stops: self.stops.0.then(|| Tolerance::new(self.unattended.0)),
+            is_repeated: self.stops.0 && self.repeated.0,
             repository: self.repository.0.clone(),
             drain: self.planning.settings(&self.drain, self.force.0, self.delete_emptydir_data.0),
             drained: None,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::addons::Addons;
+use super::addons::{Addons, Tolerance};
 use super::changes::Changes;
 use super::drains::pools::Pool;
 use super::drains::settings::DrainSettings;
@@ -75,8 +75,10 @@ pub(crate) struct Plan {
     pub last: Option<Version>,
     /// The minor versions for which nodes are drained.
     pub kubelet_steps: Kubelets,
-    /// The upgrade stops before a later minor version that the network plugin does not support.
-    pub stops: bool,
+    /// Set if the upgrade stops before a later minor version that the network plugin does not support.
+    pub stops: Option<Tolerance>,
+    /// The target is such a later version.
+    pub is_repeated: bool,
     /// The value of `kube_repository`.
     pub repository: String,
     pub drain: DrainSettings,

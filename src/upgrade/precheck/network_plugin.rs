@@ -5,7 +5,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::addons::{self, Addons, Stop};
+use super::addons::{self, Addons, Stop, Tolerance};
 use super::{Id, Ignore};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
@@ -13,6 +13,7 @@ use crate::actions::{
 use crate::kubernetes::poll::{Check, Poll};
 use crate::kubernetes::{ApiError, Pod, daemon_sets, pod};
 use crate::upgrade::cluster::{self, stop};
+use crate::upgrade::options::quoted;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::version::Version;
 
@@ -34,7 +35,7 @@ pub(crate) struct NetworkPlugin {
     /// Seconds to wait for a rollout. Default: 0.
     #[serde(default)]
     timeout: Number,
-    /// The upgrade has no prompt, and does not stop. Default: false.
+    /// The upgrade has no prompt, and stops only for a plugin that is two or more minor versions beyond its range. Default: false.
     #[serde(default)]
     unattended: Flag,
 }
@@ -48,10 +49,6 @@ impl Action for NetworkPlugin {
     const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        if self.unattended.0 {
-            return Ok(Outcome::default());
-        }
-
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let api = cluster::api(context).await?;
 
@@ -70,8 +67,8 @@ impl Action for NetworkPlugin {
         };
         let reason = format!(
             "stopping before 1.{minor}, which the installed {addon} does not support: {advice}. Then resume the run, or \
-             upgrade with --ignore {}:'{addon}'",
-            Id::AddonUnsupported
+             upgrade with --ignore {}",
+            quoted(&format!("{}:{addon}", Id::AddonUnsupported))
         );
         Err(stop::stop(context, reason))
     }
@@ -79,9 +76,8 @@ impl Action for NetworkPlugin {
 
 impl NetworkPlugin {
     fn stop(&self, pods: &[Pod], ignore: &[Ignore]) -> Option<Stop> {
-        let mut stops =
-            addons::stops(&self.addons, pods, &(self.version.minor..=self.version.minor))
-                .into_iter();
+        let (minor, tolerance) = (self.version.minor, Tolerance::new(self.unattended.0));
+        let mut stops = addons::stops(&self.addons, pods, &(minor..=minor), tolerance).into_iter();
         stops.find(|stop| {
             !ignore.iter().any(|ignore| ignore.covers(Id::AddonUnsupported, &stop.addon))
         })

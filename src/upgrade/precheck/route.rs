@@ -33,13 +33,16 @@ pub(super) fn from_world(world: &World, steps: &[Step], ignore: &[Ignore]) -> Ve
         .plan
         .kubelet_steps
         .versions(&path, cluster.nodes.iter().filter_map(Node::kubelet).min());
-    // A person confirms the first version with the warning in view.
-    let mut stops =
-        addons::stops(&world.plan.addons, &cluster.pods, &(minors.start() + 1..=*minors.end()));
-    stops.retain(|stop| {
-        world.plan.stops
-            && !ignore.iter().any(|ignore| ignore.covers(Id::AddonUnsupported, &stop.addon))
-    });
+    // The precheck judges the first version.
+    let later = minors.start() + 1..=*minors.end();
+    let stops = world.plan.stops.into_iter();
+    let stops = stops
+        .flat_map(|tolerance| addons::stops(&world.plan.addons, &cluster.pods, &later, tolerance));
+    let stops: Vec<_> = stops
+        .filter(|stop| {
+            !ignore.iter().any(|ignore| ignore.covers(Id::AddonUnsupported, &stop.addon))
+        })
+        .collect();
 
     let legs = path.iter().map(|version| {
         let chosen =
@@ -92,7 +95,7 @@ mod tests {
     use crate::upgrade::precheck::input::Cluster;
     use crate::upgrade::precheck::testing::{node, typed, world};
 
-    fn legs(from: &str, next: &str, last: &str, stops: bool, ignore: &[Ignore]) -> Vec<Leg> {
+    fn legs(from: &str, next: &str, last: &str, is_attended: bool, ignore: &[Ignore]) -> Vec<Leg> {
         let mut world = world(next, &["cp1"], &["w1"]);
         let cilium = typed(&json!({"spec": {"containers": [{"image": "cilium/cilium:v1.18.2"}]}}));
         let nodes = vec![node("cp1", from), node("w1", from)];
@@ -103,7 +106,7 @@ mod tests {
             ..Cluster::default()
         });
         (world.plan.last, world.plan.stops, world.plan.kubelet_steps) =
-            (Version::parse(last), stops, Kubelets::Last);
+            (Version::parse(last), Some(addons::Tolerance::new(!is_attended)), Kubelets::Last);
         from_world(&world, &steps::from_world(&world), ignore)
     }
 
@@ -133,13 +136,13 @@ mod tests {
     }
 
     #[test]
-    fn stop_is_left_out_if_it_is_ignored_or_nobody_is_asked() {
-        for (stops, ignore) in [(false, vec![]), (true, vec![Id::AddonUnsupported.into()])] {
-            assert!(
-                legs("v1.32.3", "1.33.4", "1.35.6", stops, &ignore)
-                    .iter()
-                    .all(|leg| leg.stops.is_empty())
-            );
-        }
+    fn stop_comes_a_version_later_if_nobody_is_asked_and_never_if_it_is_ignored() {
+        let stops = |is_attended: bool, ignore: &[Ignore]| {
+            let legs = legs("v1.32.3", "1.33.4", "1.35.6", is_attended, ignore).into_iter();
+            legs.filter(|leg| !leg.stops.is_empty()).map(|leg| leg.version).collect::<Vec<_>>()
+        };
+
+        assert_eq!(stops(false, &[]), ["v1.35.6"]);
+        assert_eq!(stops(true, &[Id::AddonUnsupported.into()]), [""; 0]);
     }
 }

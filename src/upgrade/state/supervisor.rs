@@ -34,11 +34,12 @@ const IS_ROLLBACK: &str = "{{ kup.rollback is not none }}";
 const IS_UNATTENDED: &str =
     "{{ not kup.only_asks and upgrade_confirm and not kup_play_attended | default(false) }}";
 /// Arguments that come from the state, as the settings feed others: module, argument and template.
-const FED_BY_STATE: [(&str, &str, &str); 14] = [
+const FED_BY_STATE: [(&str, &str, &str); 15] = [
     ("api_ready", "was_ready", "{{ kup.has_api }}"),
     ("drain_plan", "host_work", "{{ {} if kup.rollback else kup.host_work }}"),
     ("precheck", "host_work", "{{ kup.host_work }}"),
     ("precheck", "unattended", IS_UNATTENDED),
+    ("precheck", "repeated", "{{ kup.is_repeated }}"),
     ("network_plugin", "unattended", IS_UNATTENDED),
     ("upgrade_guard", "absent", "{{ kup.drains.absent }}"),
     (

@@ -148,6 +148,11 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let mut found = aligned::check(cluster, target);
     found.extend(charts::check(&cluster.releases, world.last()));
 
+    let first = if world.plan.stepwise { *minors.start() } else { world.target.minor };
+    let mut refused =
+        stops(&world.plan.addons, &cluster.pods, &(first..=first), Tolerance::ONE_VERSION);
+    refused.retain(|_| !world.plan.is_repeated);
+
     let mut unknown = Vec::new();
     for (name, addon) in &addons {
         let Some(installed) = addon.installed(&cluster.pods) else { continue };
@@ -157,7 +162,10 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         if finding.is_none() && matches!(addon.support(installed, target), Support::Unknown) {
             unknown.push(format!("{name} {installed}"));
         }
-        found.extend(finding);
+        found.extend(finding.map(|finding| match refused.iter().any(|stop| stop.addon == *name) {
+            true => finding.clone().error_if(true).fix_or_accept(&finding.fix),
+            false => finding,
+        }));
     }
     unknown.extend(unjudged::all(&addons, cluster, &found));
 
@@ -197,21 +205,44 @@ pub(super) struct Stop {
     pub advice: String,
 }
 
-/// Returns the stops for the network plugins in these pods, if the cluster gets these minor versions.
+/// The number of minor versions by which a cluster may be beyond the tested range of its network plugin.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Tolerance(u32);
+
+impl Tolerance {
+    const NONE: Self = Self(0);
+    /// Calico and Cilium list only the versions that they have tested, and usually work with the next one.
+    const ONE_VERSION: Self = Self(1);
+
+    /// Returns the tolerance of a run. One that nobody attends stops only if that is likely to be necessary.
+    pub(super) fn new(is_unattended: bool) -> Self {
+        if is_unattended { Self::ONE_VERSION } else { Self::NONE }
+    }
+}
+
+/// An upgrade of an add-on that a minor version of Kubernetes needs.
+struct Step {
+    minor: u32,
+    advice: String,
+    /// Whether the table has a release that supports this version.
+    has_release: bool,
+}
+
+/// Returns the stops for the network plugins in these pods, if the cluster gets these minor versions. There is none
+/// without a release to upgrade to, because the table may be out of date.
 pub(super) fn stops<'a>(
     own: &Addons,
     pods: impl IntoIterator<Item = &'a Pod> + Copy,
     minors: &RangeInclusive<u32>,
+    tolerance: Tolerance,
 ) -> Vec<Stop> {
     let plugins =
         extended(own).into_iter().filter(|(_, addon)| addon.network.is_some_and(|flag| flag.0));
     let stops = plugins.flat_map(|(name, addon)| {
-        let steps = addon.installed(pods).map(|installed| addon.steps(installed, minors));
-        steps.into_iter().flatten().map(move |(minor, advice)| Stop {
-            addon: name.clone(),
-            minor,
-            advice,
-        })
+        let steps =
+            addon.installed(pods).map(|installed| addon.steps(installed, minors, tolerance));
+        let steps = steps.into_iter().flatten().filter(|step| step.has_release);
+        steps.map(move |Step { minor, advice, .. }| Stop { addon: name.clone(), minor, advice })
     });
     stops.collect()
 }
@@ -314,19 +345,28 @@ impl Addon {
         };
 
         let evidence = format!("{subject} supports Kubernetes up to 1.{last} ({})", self.source());
-        let mut steps: Vec<_> =
-            self.steps(installed, minors).into_iter().map(|(_, advice)| advice).collect();
+        let mut steps: Vec<_> = self
+            .steps(installed, minors, Tolerance::NONE)
+            .into_iter()
+            .map(|step| step.advice)
+            .collect();
         if self.is_retired() && self.releases.values().any(|range| range.reaches(*minors.end())) {
             steps.push("it is retired, so move to another add-on afterwards".to_owned());
         }
         Some(Finding::warning(Id::AddonUnsupported, name, evidence).fix(steps.join("; ")))
     }
 
-    /// Returns the upgrades that keep it supported, each with the minor version of Kubernetes that needs it.
-    fn steps(&self, mut installed: Version, minors: &RangeInclusive<u32>) -> Vec<(u32, String)> {
+    /// Returns the upgrades that keep it supported.
+    fn steps(
+        &self,
+        mut installed: Version,
+        minors: &RangeInclusive<u32>,
+        tolerance: Tolerance,
+    ) -> Vec<Step> {
         let mut steps = Vec::new();
         for minor in minors.clone() {
-            if !matches!(self.support(installed, minor), Support::Ended { .. }) {
+            let support = self.support(installed, minor);
+            if !matches!(support, Support::Ended { last, .. } if minor > last + tolerance.0) {
                 continue;
             }
             let release = Release::from_minor(installed);
@@ -340,18 +380,18 @@ impl Addon {
                         "no release is known that supports 1.{minor}: look for one at its source, or wait with the upgrade"
                     ),
                 };
-                steps.push((minor, advice));
+                steps.push(Step { minor, advice, has_release: false });
                 break;
             };
 
             let way = self.way(release, *next);
-            steps.push(match of_next.from < minor {
-                true => (minor, format!("upgrade it to {way} before Kubernetes 1.{minor}")),
-                false => (
-                    minor,
-                    format!("upgrade it to {way} as soon as the cluster runs 1.{}", of_next.from),
-                ),
-            });
+            let advice = match of_next.from < minor {
+                true => format!("upgrade it to {way} before Kubernetes 1.{minor}"),
+                false => {
+                    format!("upgrade it to {way} as soon as the cluster runs 1.{}", of_next.from)
+                }
+            };
+            steps.push(Step { minor, advice, has_release: true });
             installed = Version { major: next.0, minor: next.1, patch: next.2 };
         }
         steps
@@ -383,6 +423,7 @@ mod tests {
         cluster.pods = vec![typed(&pod)];
         let mut world = world(to, &[], &[]);
         world.plan.addons = serde_yaml::from_str(own).expect("add-ons");
+        world.plan.stepwise = true;
         world.cluster = Ok(cluster);
         check(&world, world.cluster.as_ref().expect("a cluster"))
     }
@@ -397,13 +438,13 @@ mod tests {
     #[test]
     fn addon_is_to_be_upgraded_first_when_a_later_release_supports_the_target() {
         let calico = found("quay.io/calico/node:v3.29.3", "v1.34.9", "1.35.6", "{}");
-        assert!(ids(&calico) == [Id::AddonUnsupported] && !calico[0].stops());
+        assert!(ids(&calico) == [Id::AddonUnsupported] && calico[0].stops());
         assert!(
             calico[0]
                 .evidence
                 .starts_with("Calico 3.29.3 supports Kubernetes up to 1.32 (https://")
         );
-        assert_eq!(calico[0].fix, "upgrade it to v3.30 before Kubernetes 1.35");
+        assert!(calico[0].fix.starts_with("upgrade it to v3.30 before Kubernetes 1.35;"));
         let older = found("mirror.example.com:5000/calico/node:v3.25.0", "v1.34.9", "1.35.6", "{}");
         assert_eq!(ids(&older), [Id::AddonUnsupported]);
         assert_eq!(found("calico/node:v3.31.1@sha256:0a", "v1.34.9", "1.35.6", "{}"), []);
@@ -421,8 +462,29 @@ mod tests {
         assert_eq!(
             cilium[0].fix,
             "upgrade it to v1.17, then v1.18 before Kubernetes 1.33; upgrade it to v1.19 before Kubernetes 1.34; \
-             upgrade it to v1.20 before Kubernetes 1.36"
+             upgrade it to v1.20 before Kubernetes 1.36; or accept that with --ignore addon-unsupported:Cilium"
         );
+    }
+
+    #[test]
+    fn network_plugin_is_an_error_two_versions_beyond_its_range() {
+        let own = "Net: {images: net, network: true, releases: {v1.0: 1.20-1.30, v1.1: 1.28-1.33}}
+App: {images: app, releases: {v1.0: 1.20-1.30, v1.1: 1.28-1.33}}";
+        let stops = |image: &str, from: &str, to: &str| {
+            found(image, from, to, own).iter().any(Finding::stops)
+        };
+
+        assert!(
+            stops("net:v1.0.0", "v1.31.1", "1.32.1") && stops("net:v0.9.0", "v1.32.1", "1.33.1")
+        );
+        assert!(!stops("net:v1.0.0", "v1.30.1", "1.31.1"), "one version beyond");
+        assert!(!stops("net:v1.0.0", "v1.30.1", "1.33.1"), "the run stops between the versions");
+        assert!(!stops("net:v1.0.0", "v1.32.1", "1.32.2"), "a patch version");
+        assert!(!stops("net:v1.1.0", "v1.34.1", "1.35.1"), "no release supports the target");
+        assert!(!stops("net:v1.2.0", "v1.35.1", "1.36.1"), "newer than the table");
+        assert!(!stops("app:v1.0.0", "v1.31.1", "1.32.1"), "not a network plugin");
+        let fix = found("net:v1.0.0", "v1.31.1", "1.32.1", own).remove(0).fix;
+        assert!(fix.ends_with("--ignore addon-unsupported:Net"), "{fix}");
     }
 
     #[test]
