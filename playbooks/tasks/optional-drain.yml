@@ -1,5 +1,6 @@
 # kup-play: tasks/optional-drain.yml
-# Checks a drain that only spares Services the restart of a kubelet. A node in `kup.drains.blocked` is not drained.
+# Checks a drain that only spares Services the restart of a kubelet. A node in `kup.drains.blocked` is not drained:
+# something would block its drain, or could be lost.
 - name: Plan the drain
   drain_plan: {nodes: ["{{ inventory_hostname }}"], repair: true}
 

@@ -146,13 +146,13 @@ fn pods_stay_with_their_data_after_the_advised_commands() {
         Workload::new("ingress", Deployment, &[Trait::HarmlessMounts, Trait::HostPort]),
     ])
     .start();
-    let maintenance = cluster
-        .user()
-        .maintenance("- ping:")
-        .args("-l w1 --ignore pod-leaves-data:default/scratch");
+    let maintenance = cluster.user().maintenance("- ping:").args(
+        "-l w1 --ignore pod-leaves-data:default/scratch --ignore host-port-moves:default/ingress",
+    );
 
     // Without the hosts, the directories may be shared.
-    let report = precheck(&cluster).args("--format json").run().json();
+    let report = precheck(&cluster).args("--format json").code(2).run().json();
+    assert_eq!(findings(&report, "host-port-moves"), [("error", "default/ingress")]);
     let names = ["default/cache", "default/mysql", "default/notes", "default/scratch"];
     assert_eq!(findings(&report, "pod-leaves-data"), names.map(|name| ("warning", name)));
     assert_eq!(findings(&report, "pod-local-volume"), []);
@@ -168,7 +168,7 @@ fn pods_stay_with_their_data_after_the_advised_commands() {
 
     let output = maintenance.run();
     assert_eq!(["mysql", "notes", "scratch"].map(|app| cluster.pod(app).node), ["w1", "w1", "w2"]);
-    output.assert_message("default/ingress: its host port 80 will move from w1");
+    output.assert_message("Accepted loss for default/ingress: its host port 80 will move from w1");
     output.assert_message("w1 no longer serves port 80 of default/ingress, which has moved to w2");
 }
 
@@ -228,8 +228,9 @@ fn each_procedure_finds_each_obstacle_before_its_first_drain() {
 }
 
 #[test]
-fn renewal_does_without_a_drain_that_would_leave_data_behind() {
-    let cluster = Blueprint::new(&[Workload::new("notes", Deployment, &[Trait::HostPath])]).start();
+fn renewal_does_without_a_drain_that_could_lose_something() {
+    // The precheck only warns about such a directory.
+    let cluster = Blueprint::new(&[Workload::new("notes", Deployment, &[Trait::Scratch])]).start();
     let hosts = cluster.hosts();
     // The renewal would wait for the clients of an API server that has just started.
     let name = "kube-system/kube-apiserver-cp1";
@@ -238,9 +239,13 @@ fn renewal_does_without_a_drain_that_would_leave_data_behind() {
         json!("2020-01-01T00:00:00Z");
     cluster.patch_status(Kind::POD, name, server["status"].take());
 
-    let output = hosts.user(&cluster).args("renew-certificates --yes -l w1").run();
+    let renewal = hosts.user(&cluster).args("renew-certificates -l w1");
 
-    output.assert_message("warning pod-leaves-data default/notes");
+    let unconfirmed = renewal.code(2).run();
+    unconfirmed.assert_message("w1 is not drained before its kubelet restarts");
+    let output = renewal.arg("--yes").run();
+
+    output.assert_message("warning pod-empty-dir default/notes");
     output.assert_message("The kubelet restarts without a drain");
     assert_eq!(cluster.pod("notes").node, "w1");
 }

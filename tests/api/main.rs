@@ -30,6 +30,7 @@ mod kubeadm;
 mod kured;
 mod lab_defaults;
 mod locks;
+mod losses;
 mod lost_hosts;
 mod maintenance;
 mod membership;

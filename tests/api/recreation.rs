@@ -212,6 +212,7 @@ fn plan_and_drain_tell_what_happens_to_each_pod() {
 
     let report = output.json();
     assert_eq!(findings(&report, "job-ended"), [("warning", "default/export")]);
+    assert_eq!(report["forecast"]["awaited_jobs"], json!(["default/export"]));
     let outage =
         "default/api will be down: one replica, whose quota has no room for an additional pod";
     let of_api = "The API will be unavailable while its only server restarts";
@@ -227,10 +228,10 @@ fn plan_and_drain_tell_what_happens_to_each_pod() {
     assert_eq!(findings(&report, "job-ended"), []);
 
     // Nothing waits for the Job that has failed.
-    let output = cluster.user().maintenance("- ping:").args("-e drain_force=true").run();
-    output.assert_message(
-        "The drains end these Jobs for good, unless drain_wait_for has their pods: default/export",
-    );
+    let maintenance = cluster.user().maintenance("- ping:").args("-e drain_force=true");
+    let output = maintenance.args("--ignore job-ended:default/export").run();
+    output.assert_message("Accepted loss for default/export: the Job has no retry left");
+    output.assert_message("Accepted loss for default/bare: on node w1");
     output.assert_message("w1 is drained: 2 pods moved, 1 deleted");
 }
 

@@ -18,17 +18,19 @@ use super::results::{Completed, Evictions, Named, Preview, Remaining};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Part, Repeat,
 };
+use crate::kubernetes::drain::consent::{self, Consent};
 use crate::kubernetes::drain::handover;
 use crate::kubernetes::drain::order::{Order, PodGroup};
+use crate::kubernetes::drain::precedence::Place;
 use crate::kubernetes::drain::{self, DrainError, DrainResult, Options, PodStatus, Survivor};
 use crate::kubernetes::node_test::Measurement;
-use crate::kubernetes::recreation::Accepted;
-use crate::kubernetes::{Api, health, node};
+use crate::kubernetes::{Api, health, node, recreation};
 use crate::template;
 use crate::upgrade::cluster::k8s::drain_arguments::DrainArguments;
 use crate::upgrade::cluster::selectors::Selectors;
 use crate::upgrade::cluster::stop::stop;
 use crate::upgrade::cluster::{self, ClusterContext, lock};
+use crate::upgrade::precheck::{self, DrainSettings};
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{Needs, Proof, Protection, Provider, SchemaOf, schema_of};
 
@@ -45,7 +47,7 @@ pub(crate) struct KubectlDrain {
     /// The account has no right to the cluster lock; set by `k8s_drain`.
     #[serde(skip)]
     pub(crate) is_unlocked: bool,
-    /// Every pod without a controller is refused at once; set by `k8s_drain`.
+    /// Every pod without a controller is refused at once, and no loss is looked for; set by `k8s_drain`.
     #[serde(skip)]
     pub(crate) is_like_ansible: bool,
     /// Ignore pods managed by a DaemonSet. If false, such pods make the drain fail. Default: true.
@@ -105,10 +107,10 @@ pub(crate) struct KubectlDrain {
     /// Result `worked` of `node_test`. After the drain, the node is restored only if it passes that test. Default: none.
     #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
     pub(crate) worked: Option<Measurement>,
-    /// Findings that the precheck ignores. A workload's last pod that cannot come back is evicted only if `pod-cannot-return` is
-    /// among them. Default: the variable `precheck_ignore`.
+    /// Findings that the precheck ignores. A pod that cannot come back, or whose eviction loses data or work for good, is
+    /// evicted only if its finding is among them. Default: the variable `precheck_ignore`.
     pub(crate) ignore: Option<TextList>,
-    /// The task belongs to a rollback, which evicts such pods with a warning. Default: whether the variable `node_procedure` is
+    /// The task belongs to a rollback, which has asked at its start, and evicts such pods. Default: whether the variable `node_procedure` is
     /// `rollback`.
     pub(crate) rollback: Option<Flag>,
     /// In a resumed run, skip a node whose steps are done and that a person has uncordoned since (the result has `node_skipped:
@@ -224,6 +226,7 @@ impl KubectlDrain {
             grace_period: Some(self.grace_period.0).filter(|seconds| *seconds >= 0),
             timeout,
             extends: self.extend_timeout.0,
+            is_rollback: false,
             operators: self.common.operators.with_known(),
             handover: handover::Settings {
                 timeout: self.replacement_timeout.seconds().min(half.unwrap_or(Duration::MAX)),
@@ -238,27 +241,39 @@ impl KubectlDrain {
                 wait_for: self.wait_for.clone(),
                 waits_for_one_offs: !self.force.0 && timeout.is_some() && !self.is_like_ansible,
                 groups: self.order.clone(),
+                ..Order::default()
             },
             volume_timeout: self.volume_timeout.seconds(),
         }
     }
 
-    /// Returns the workloads that may lose their last pod. Copies of earlier playbooks have only variables for that.
-    fn accepted(&self, context: &Context) -> Accepted {
+    /// Returns whether the drain belongs to a rollback, and the ignored findings. Copies of earlier playbooks have only variables
+    /// for that.
+    fn exceptions(&self, context: &Context) -> (bool, TextList) {
         let variable =
             |expression: &str| context.templar.evaluate(expression, None, &context.scope).ok();
         let is_rollback = self.rollback.map(|flag| flag.0).or_else(|| {
             variable("node_procedure | default('') == 'rollback'").map(|value| value.is_true())
         });
-        if is_rollback == Some(true) {
-            return Accepted::all();
-        }
 
         let ignored = self.ignore.clone().or_else(|| {
             let value = template::to_json(&variable("precheck_ignore | default([])")?).ok()?;
             serde_json::from_value(value).ok()
         });
-        Accepted::from_ignored(&ignored.unwrap_or_default().0)
+        (is_rollback == Some(true), ignored.unwrap_or_default())
+    }
+
+    fn consent(&self, ignored: &TextList, is_rollback: bool) -> Consent {
+        let mut consent = Consent::from_ignored(&ignored.0);
+        if is_rollback {
+            for finding in [recreation::FINDING, consent::EMPTY_DIR, consent::LAST_POD] {
+                consent.accept(finding);
+            }
+        }
+        if self.is_like_ansible {
+            consent.accept(consent::JOB_ENDED);
+        }
+        consent
     }
 
     async fn drain(
@@ -280,11 +295,16 @@ impl KubectlDrain {
 
         let mut options = self.options();
         options.handover.turns = context.clusters().turns.clone();
-        options.handover.accepted = self.accepted(context);
+        let ignored;
+        (options.is_rollback, ignored) = self.exceptions(context);
+        options.handover.consent = self.consent(&ignored, options.is_rollback);
         let names = context.known_node_names();
         options.handover.batch = names.nodes(&cluster::hosts_in(context, "ansible_play_batch"));
         // Find pods that cannot be evicted before the node is cordoned.
         let plan = drain::plan(api, name, &options).await.map_err(|e| undrained(name, e))?;
+        if !options.is_rollback && !self.is_like_ansible {
+            refuse_losses(context, api, name, &plan, &options).await?;
+        }
         if context.check {
             let cordons = node::cordon(api, name, true).await?;
             let changed = cordons || !plan.evicted.is_empty() || !plan.left.is_empty();
@@ -308,7 +328,7 @@ impl KubectlDrain {
                 late.notify_one();
             }
         };
-        let drain = drain::drain(api, name, &options, place, &progress);
+        let drain = evict(api, name, &options, place, &progress);
         let drain = Box::pin(with_companion(drain, restart_kubelet(context, &late)));
         let mut result = match without_released_pods(drain, api, name, context).await {
             Ok(result) => result,
@@ -340,8 +360,17 @@ impl KubectlDrain {
         let unread = result.unread_volumes.iter().map(|reason| {
             format!("cannot tell whether the volumes are detached from node {name}: {reason}")
         });
-        let warnings: Vec<_> =
-            attached.chain(unread).chain(doomed).chain(result.minorities.clone()).collect();
+        let ended = result.jobs.iter().map(|job| {
+            format!(
+                "ended {job}, which has no retry left, and has not finished within the time limit"
+            )
+        });
+        let warnings: Vec<_> = attached
+            .chain(unread)
+            .chain(doomed)
+            .chain(ended)
+            .chain(result.minorities.clone())
+            .collect();
         let outcome =
             Outcome::changed(cordoned || !result.evicted.is_empty()).with_warnings(warnings);
         let is_renamed = name != context.host && names.node(&context.host) == name;
@@ -355,6 +384,50 @@ impl KubectlDrain {
             .proving(Protection::Drain.done())
             .proving(Proof::Lost(result.lost.clone())))
     }
+}
+
+/// Fails if the planned evictions would lose something that the user has not accepted.
+async fn refuse_losses(
+    context: &Context,
+    api: &Api,
+    node: &str,
+    plan: &DrainResult,
+    options: &Options,
+) -> Result<(), Error> {
+    let settings = DrainSettings {
+        delete_emptydir_data: true,
+        consent: options.handover.consent.clone(),
+        operators: options.operators.clone(),
+        hands_over: !options.handover.timeout.is_zero(),
+        ..DrainSettings::default()
+    };
+    let batch = options.handover.batch.iter().map(String::as_str).chain([node]);
+    let losses = precheck::losses_of_drain(context, api, &plan.planned, batch, settings).await?;
+    if losses.is_empty() { Ok(()) } else { Err(outcomes::losing(node, &losses)) }
+}
+
+/// Evicts the pods. A rollback has to reach its end, so it ends the Jobs that have not finished within the time limit.
+async fn evict(
+    api: &Api,
+    node: &str,
+    options: &Options,
+    place: Place<'_>,
+    progress: &(dyn Fn(&BTreeMap<String, PodStatus>) + Sync),
+) -> Result<DrainResult, DrainError> {
+    let jobs = match Box::pin(drain::drain(api, node, options, place, progress)).await {
+        Err(DrainError::Timeout(DrainResult { jobs, .. }, _))
+            if options.is_rollback && !jobs.is_empty() =>
+        {
+            jobs
+        }
+        result => return result,
+    };
+
+    let mut options = options.clone();
+    options.handover.consent.accept(consent::JOB_ENDED);
+    let place = options.handover.turns.precedence.enter();
+    let result = Box::pin(drain::drain(api, node, &options, place, progress)).await?;
+    Ok(DrainResult { jobs, ..result })
 }
 
 /// Runs a drain. Pods that it has released from their ReplicaSets and not evicted are restored, also after an interruption.

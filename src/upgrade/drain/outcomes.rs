@@ -1,15 +1,17 @@
 //! The outcomes of drains that did not complete, and the milestone of a drain.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use serde_json::json;
 
 use super::results::{Evictions, Named, Remaining};
 use crate::actions::{Error, Failure, Milestone, Outcome, hinted};
+use crate::kubernetes::drain::consent::JOB_ENDED;
 use crate::kubernetes::drain::{DrainError, DrainResult, PodStatus, Survivor};
 use crate::kubernetes::recreation::FINDING;
 use crate::upgrade::cluster::node_test;
+use crate::upgrade::precheck::Finding;
 use kup_host::module_utils::{Drained, Unprotected};
 
 pub(super) fn drained(node: &str, result: &DrainResult) -> Milestone {
@@ -83,8 +85,32 @@ pub(super) fn undrained(name: &str, error: DrainError) -> Error {
         let hint = "to wait for such pods, list them in drain_wait_for and raise drain_timeout; to delete them, set drain_force";
         failure = failure.with_hint(hint).with("refused", json!(refused));
     }
+    if !result.jobs.is_empty() {
+        let findings = result.jobs.iter().map(|job| format!("{JOB_ENDED}:{job}"));
+        let hint =
+            format!("resume the run when they have finished, or end them: {}", accepting(findings));
+        failure = failure.with_hint(hint);
+    }
     let DrainResult { left, evicted, .. } = result;
     failure.with("left", json!(left)).with("evicted", json!(evicted)).into()
+}
+
+/// Returns the error for a drain that has not begun because it would lose something.
+pub(super) fn losing(name: &str, losses: &[Finding]) -> Error {
+    let reasons = losses.iter().map(|loss| format!("{}: {}", loss.object, loss.evidence));
+    let findings = losses.iter().map(|loss| format!("{}:{}", loss.id, loss.object));
+    let failure = hinted!(
+        "cannot drain node {name} without a loss: {}", reasons.collect::<Vec<_>>().join("; ");
+        hint: "change the workload, or accept the loss: {}", accepting(findings)
+    );
+    failure.into()
+}
+
+/// Returns the instruction that accepts findings, given as `ID:OBJECT`, in a run that has begun.
+fn accepting(findings: impl Iterator<Item = String>) -> String {
+    let findings: BTreeSet<_> = findings.collect();
+    let findings = Vec::from_iter(findings).join(",");
+    format!("repeat the command with --ignore {findings}, or resume with that in precheck_ignore")
 }
 
 /// Returns the error for a node whose cordon something else has removed.
@@ -98,7 +124,7 @@ pub(super) fn uncordoned(name: &str, result: &DrainResult) -> Error {
 
 /// Returns the error for pods that would not come back.
 fn kept(name: &str, result: &DrainResult, pods: &[Survivor]) -> Error {
-    let reasons = pods.iter().map(|Survivor { pod, workload, reason, has_data }| {
+    let reasons = pods.iter().map(|Survivor { pod, workload, reason, has_data, .. }| {
         let risk = if *has_data {
             "may have the only copy of its latest writes"
         } else {
@@ -107,12 +133,17 @@ fn kept(name: &str, result: &DrainResult, pods: &[Survivor]) -> Error {
         (pod.clone(), format!("is the last working pod of {workload}, and {risk}: {reason}"))
     });
     let left: BTreeMap<_, _> = reasons.collect();
-    let findings: Vec<_> = pods.iter().map(|one| format!("{FINDING}:{}", one.workload)).collect();
+    let findings = pods.iter().map(|one| format!("{}:{}", one.finding, one.workload));
 
-    let mut failure = hinted!(
-        "cannot drain node {name}: {}", list(&left);
-        hint: "repair the workload, or accept its outage: add {} to precheck_ignore", findings.join(" and ")
-    );
+    let hint = match pods.iter().all(|one| one.finding == FINDING) {
+        true => format!(
+            "repair the workload, or accept its outage: add {} to precheck_ignore",
+            findings.collect::<Vec<_>>().join(" and ")
+        ),
+        false => format!("make room for its pods, or accept the loss: {}", accepting(findings)),
+    };
+    let mut failure =
+        Failure::new(format!("cannot drain node {name}: {}", list(&left))).with_hint(hint);
     failure.changed = !result.evicted.is_empty();
     failure.with("left", json!(left)).with("evicted", json!(result.evicted)).into()
 }

@@ -14,6 +14,7 @@ use super::host_work::HostsWork;
 use super::{Addons, LeftOut, Plan, PoolSetting};
 use crate::actions::Context;
 use crate::kubernetes::conditions::Condition;
+use crate::kubernetes::drain::consent::Consent;
 use crate::kubernetes::drain::order::PodGroup;
 use crate::upgrade::cluster::k8s::drain_arguments::DrainArguments;
 use crate::upgrade::cluster::{self, ClusterContext, Roles, alerts};
@@ -188,6 +189,7 @@ impl PlanningArguments {
         DrainSettings {
             force,
             delete_emptydir_data,
+            consent: Consent::from_ignored(&self.ignore.0),
             policies: drain.policies(Number(0)),
             operators: drain.operators.with_known(),
             replaces: drain.replace_first.0 && hands_over,

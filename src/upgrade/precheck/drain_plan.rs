@@ -13,7 +13,7 @@ use super::drains::settings::DrainSettings;
 use super::drains::{self, batches, pools, stateful};
 use super::finding::merge;
 use super::finding::{Id, Severity};
-use super::{FINDINGS_WIDTH, Finding, Ignore, Plan, Report, World, collect, host_work};
+use super::{FINDINGS_WIDTH, Finding, Ignore, Plan, Report, World, collect, host_work, losses};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
 };
@@ -44,9 +44,14 @@ pub(crate) struct DrainPlan {
     /// inventory, as far as the batches allow. Default: `inventory`.
     #[serde(default)]
     order: Order,
-    /// The drains repair the cluster: workers that are not Ready come first, and nothing is refused. Default: false.
+    /// The drains repair the cluster: workers that are not Ready come first, and nothing is refused. `settle` is only for
+    /// Jobs without retries to finish. Default: false.
     #[serde(default)]
     repair: Flag,
+    /// Only announce drains that a repair can do without: the `lines` name the nodes that are drained, and those that are not
+    /// because something could be lost. Default: false.
+    #[serde(default)]
+    optional: Flag,
     /// Pods without a controller are evicted, as in kubectl_drain. Default: the variable `drain_force`.
     force: Option<Flag>,
     /// Pods with emptyDir volumes are evicted, as in kubectl_drain. Default: true.
@@ -77,16 +82,25 @@ impl Action for DrainPlan {
             let (world, mut findings) = self.examine(context, &api, &of_play, now).await?;
             findings.extend(reviewed.findings.clone());
             let report = Report::from_world(&world, findings, &ignore);
-            Ok::<_, Error>(Check::new(self.repair.0 || !report.may_heal(), (world, report)))
+            let may_pass = match self.repair.0 {
+                true => !report.forecast.awaited_jobs.is_empty(),
+                false => report.may_heal(),
+            };
+            Ok::<_, Error>(Check::new(!may_pass, (world, report)))
         };
         let settled =
             poll.until(check, |_| context.progress("waiting for pods and data to recover"));
         let (world, report) = settled.await?.into_state();
+        if self.optional.0 {
+            let lines = losses::optional_drains(&world, &report, &self.nodes.0);
+            return Ok(Outcome::default().with("lines", lines));
+        }
         if report.errors > 0 && !self.repair.0 {
             return Err(Error::failed(format!(
-                "cannot drain the nodes: {}\n{}hint: to continue anyway, add ID:OBJECT to precheck_ignore",
+                "cannot drain the nodes: {}\n{}hint: to continue anyway, add {}",
                 report.counts(),
-                report.stopping(FINDINGS_WIDTH)
+                report.stopping(FINDINGS_WIDTH),
+                losses::options(report.findings.iter().filter(|finding| finding.stops()))
             )));
         }
         let line = |group: Vec<&Finding>| {
@@ -99,13 +113,29 @@ impl Action for DrainPlan {
         };
         let lines = merge(&report.findings).into_iter().map(line).chain(report.forecast.lines());
         let order = self.order(&world.plan).filter(|_| self.repair.0);
-        let lines: Vec<_> = order.into_iter().chain(lines).chain(reviewed.lines).collect();
+        let lines: Vec<_> = report
+            .loss_lines()
+            .into_iter()
+            .chain(order)
+            .chain(lines)
+            .chain(reviewed.lines)
+            .collect();
         let serial = world.plan.serial();
         let lost = Lost { lost: report.lost(&world) };
         let workers = world.plan.names.hosts(&world.plan.workers);
-        let blocked = if report.errors > 0 { self.nodes.0.clone() } else { Vec::new() };
-        let drains =
-            Drains { blocked, nodes: self.nodes.0, workers, serial, absent: world.absent(), lines };
+        let is_blocked = report.errors > 0 || report.possible_losses().next().is_some();
+        let blocked = if is_blocked { self.nodes.0.clone() } else { Vec::new() };
+        let (findings, losses): (Vec<_>, _) = report.unaccepted_losses().unzip();
+        let drains = Drains {
+            blocked,
+            nodes: self.nodes.0,
+            workers,
+            serial,
+            absent: world.absent(),
+            losses,
+            consent: losses::options(findings),
+            lines,
+        };
         Ok(output::proving(drains)?.with_output(&lost).proving(Proof::Lost(lost.lost)))
     }
 }
@@ -122,9 +152,15 @@ pub(crate) struct Drains {
     /// Workers that the run leaves out, and that were not Ready when it began.
     #[serde(default)]
     pub absent: Vec<String>,
-    /// The drained nodes, if a repair has found an obstacle that would stop another run.
+    /// The drained nodes, if a repair has found an obstacle that would stop another run, or a possible loss.
     #[serde(default)]
     pub blocked: Vec<String>,
+    /// Sentences about the losses that a repair has found, and that the user has not accepted.
+    #[serde(default)]
+    pub losses: Vec<String>,
+    /// The options that accept those losses.
+    #[serde(default)]
+    pub consent: String,
     /// The plan, as it is shown.
     pub lines: Vec<String>,
 }

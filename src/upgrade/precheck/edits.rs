@@ -149,7 +149,10 @@ fn edited(host: &str, edits: &[&Edit], fate: Fate, plan: &Plan) -> Vec<Finding> 
         Fate::Patch => info(&format!("that a patch in {} keeps", directory(plan).display())),
         Fate::Addon => info("that are kept"),
         Fate::Dropped => {
-            vec![Finding::warning(id, object, evidence(edits, "that drop_edits discards"))]
+            vec![
+                Finding::loss(id, object, evidence(edits, "that drop_edits discards"))
+                    .error_if(false),
+            ]
         }
         Fate::Lost => {
             let lost = |edit: &&Edit| {
@@ -161,7 +164,7 @@ fn edited(host: &str, edits: &[&Edit], fate: Fate, plan: &Plan) -> Vec<Finding> 
                         format!("{}; or discard it: drop_edits: ['{}']", remedy(edit), edit.id())
                     }
                 };
-                Finding::error(Id::EditLost, object, evidence).fix(fix)
+                Finding::loss(Id::EditLost, object, evidence).fix(fix)
             };
             edits.iter().map(lost).collect()
         }
@@ -175,7 +178,7 @@ fn edited(host: &str, edits: &[&Edit], fate: Fate, plan: &Plan) -> Vec<Finding> 
                 Some(section) => format!(", or move them to {section} in the ClusterConfiguration"),
                 None => String::new(),
             };
-            let finding = Finding::warning(id, object, evidence(edits, "that the upgrade removes"));
+            let finding = Finding::loss(id, object, evidence(edits, "that the upgrade removes"));
             vec![finding.error_if(is_grave).fix(format!("{NOT_KEPT}{home}"))]
         }
     }

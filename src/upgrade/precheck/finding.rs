@@ -48,6 +48,9 @@ pub(crate) struct Finding {
     /// All pods or other objects that it is about, if the evidence may name only the first few.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub affected: Vec<String>,
+    /// True if the run would destroy something for good, such as the only copy of some data.
+    #[serde(default, rename = "loss", skip_serializing_if = "std::ops::Not::not")]
+    pub is_loss: bool,
     /// True if the user ignores it.
     #[serde(default)]
     pub ignored: bool,
@@ -61,6 +64,11 @@ impl Finding {
         Self::new(Severity::Error, id, object.into(), evidence.into())
     }
 
+    /// Creates the error about a step that is known to destroy something for good.
+    pub(crate) fn loss(id: Id, object: impl Into<String>, evidence: impl Into<String>) -> Self {
+        Self { is_loss: true, ..Self::error(id, object, evidence) }
+    }
+
     pub(crate) fn warning(id: Id, object: impl Into<String>, evidence: impl Into<String>) -> Self {
         Self::new(Severity::Warning, id, object.into(), evidence.into())
     }
@@ -71,7 +79,17 @@ impl Finding {
 
     fn new(severity: Severity, id: Id, object: String, evidence: String) -> Self {
         let (fix, affected) = (String::new(), Vec::new());
-        Self { id, severity, object, evidence, fix, affected, ignored: false, may_heal: false }
+        Self {
+            id,
+            severity,
+            object,
+            evidence,
+            fix,
+            affected,
+            is_loss: false,
+            ignored: false,
+            may_heal: false,
+        }
     }
 
     pub(crate) fn fix(self, fix: impl Into<String>) -> Self {

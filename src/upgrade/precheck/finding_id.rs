@@ -54,6 +54,7 @@ pub(crate) enum Id {
     PodEmptyDir,
     PodLocalVolume,
     PodLeavesData,
+    DatabaseLastPod,
     HostPortMoves,
     PodLosesNeighbour,
     PodNoPlace,
@@ -182,10 +183,22 @@ static DESCRIPTIONS: LazyLock<HashMap<Id, Description>> = LazyLock::new(|| {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Description {
     pub severity: String,
+    pub loss: Loss,
     /// Sentences about what the precheck has seen, why that matters, and what to do.
     pub seen: String,
     pub why: String,
     pub fix: String,
+}
+
+/// Whether a finding can predict that something is destroyed for good, and what a run with default settings then does.
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Loss {
+    None,
+    /// The finding is an error, so the run does not start.
+    Refused,
+    /// The run waits until the step loses nothing, and stops at its time limit.
+    Awaited,
 }
 
 impl Id {

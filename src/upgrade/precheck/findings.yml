@@ -1,8 +1,11 @@
 # Describes each finding for `kup-play doc` and docs/reference/findings.md. The keys are `severity` (error, warning or
-# info, and when), `seen` (what the precheck observed), `why` (why that matters) and `fix` (what to do).
+# info, and when), `seen` (what the precheck observed), `why` (why that matters) and `fix` (what to do). `loss` says
+# whether it can predict that something is destroyed for good: `none`, or else what a run with default settings does about
+# that, `refused` or `awaited`. A loss that only a setting asks for, such as `drop_edits`, does not count.
 
 target-older:
   severity: error; warning for a kubelet that has only a later patch version
+  loss: none
   seen: The target version is older than the oldest API server, or than a kubelet.
   why: >-
     A cluster cannot be downgraded with kubeadm, and a kubelet must not be newer than the API server. A kubelet with a
@@ -11,6 +14,7 @@ target-older:
 
 minor-skipped:
   severity: info; error if `stepwise` of the module `precheck` is off
+  loss: none
   seen: The target is more than one minor version ahead of the cluster. The finding lists every step.
   why: Kubernetes can be upgraded only one minor version at a time.
   fix: >-
@@ -19,12 +23,14 @@ minor-skipped:
 
 kubelet-too-old:
   severity: error
+  loss: none
   seen: A kubelet is more than two minor versions behind the target (more than three from 1.28 on).
   why: Kubernetes does not support so large a difference between a kubelet and the API server.
   fix: Upgrade that kubelet to the cluster's current version first.
 
 kubelet-ahead:
   severity: warning
+  loss: none
   seen: >-
     A kubelet has a newer minor version than the oldest API server. This can happen when packages that were not held are
     updated.
@@ -35,12 +41,14 @@ kubelet-ahead:
 
 apiservers-differ:
   severity: warning
+  loss: none
   seen: The static pods of the API servers run different versions.
   why: An earlier upgrade was not completed, so only some control plane nodes have its version.
   fix: Finish the interrupted upgrade first, with the same target version.
 
 components-differ:
   severity: warning
+  loss: none
   seen: >-
     The API server, the controller manager and the scheduler on a control plane node do not all run the same version.
   why: An earlier `kubeadm upgrade` replaced only some of the node's components.
@@ -48,6 +56,7 @@ components-differ:
 
 control-plane-left-out:
   severity: error
+  loss: none
   seen: >-
     `--limit` or the inventory leaves out a control plane node that has to be upgraded before the selected nodes.
   why: The nodes would be upgraded in the wrong order, and a kubelet could become newer than an API server.
@@ -56,6 +65,7 @@ control-plane-left-out:
 
 nothing-to-do:
   severity: info
+  loss: none
   seen: >-
     All API servers and kubelets already run the target version. In `rollback --trial`, the finding means that there is
     nothing to roll back.
@@ -64,6 +74,7 @@ nothing-to-do:
 
 target-unknown:
   severity: warning
+  loss: none
   seen: >-
     The target is newer than kup-play's tables of removed settings and API versions, which are complete up to 1.37, and
     know 1.38 from its pre-releases.
@@ -73,7 +84,8 @@ target-unknown:
     cluster.
 
 target-defect:
-  severity: warning
+  severity: error
+  loss: none
   seen: The target has a known defect that a later patch version fixes.
   why: >-
     The upgrade would expose the cluster to one of these defects: kubeadm 1.24.0 taints all control plane nodes; kubeadm
@@ -83,6 +95,7 @@ target-defect:
 
 emulation-active:
   severity: error; warning if the kubelets stay within the emulated version; info with `--finish`
+  loss: none
   seen: >-
     The API servers [emulate an earlier version](../guides/two-steps.md), or the ConfigMap `kubeadm-config` tells them
     to.
@@ -91,6 +104,7 @@ emulation-active:
 
 emulation-unsupported:
   severity: error
+  loss: none
   seen: >-
     `--soak` was given, but the target is older than 1.33, or is not the next minor version.
   why: >-
@@ -100,12 +114,14 @@ emulation-unsupported:
 
 kubelet-too-new:
   severity: error; warning with `--finish`
+  loss: none
   seen: A kubelet has a newer minor version than the one that the API servers emulate.
   why: The API servers behave like the emulated version, and a kubelet must not be newer than the API server.
   fix: End the emulation with `kup-play upgrade --finish`, or install an older kubelet.
 
 cluster-unreachable:
   severity: error
+  loss: none
   seen: The precheck cannot reach the Kubernetes API.
   why: The cluster's state is unknown, and only a healthy cluster can be upgraded.
   fix: >-
@@ -114,6 +130,7 @@ cluster-unreachable:
 
 not-kubeadm:
   severity: warning
+  loss: none
   seen: >-
     A check without hosts found no ConfigMap `kubeadm-config` in `kube-system`, so kubeadm does not manage this cluster.
   why: Only kubeadm clusters can be upgraded with kup-play. The findings about APIs and drains still apply.
@@ -121,18 +138,21 @@ not-kubeadm:
 
 run-under-way:
   severity: warning
+  loss: none
   seen: Another run holds the cluster lock.
   why: That run may be changing the cluster, so the findings can soon be out of date.
   fix: Run `kup-play status` to see how far that run has got.
 
 node-missing:
   severity: error; warning for a worker that `--limit` leaves out, or that has left the cluster and does not answer
+  loss: none
   seen: A host in the inventory is not a node of the cluster, or it has the name of another host's node.
   why: The upgrade cannot drain a node that does not exist. With another node's name, it would drain the wrong node.
   fix: Join the host to the cluster, correct its name or address in the inventory, or remove it from the inventory.
 
 node-not-in-inventory:
   severity: error; warning for a worker that has the target or has joined during the run, and for any worker with `--limit`
+  loss: none
   seen: The cluster has a node that the inventory does not list. `verify` fails for such a node if its kubelet is older.
   why: The node would stay at the old version. On a control plane node, so would the API server.
   fix: >-
@@ -141,6 +161,7 @@ node-not-in-inventory:
 
 node-in-other-group:
   severity: error
+  loss: none
   seen: >-
     A node's host is in the inventory, but in neither `kube_control_plane` nor `kube_node` (in `kube-node`, for
     example). Or a host lacks the role that [the name of its group](inventory.md#groups-with-other-names) suggests.
@@ -149,6 +170,7 @@ node-in-other-group:
 
 node-windows:
   severity: warning
+  loss: none
   seen: >-
     The node runs Windows.
   why: >-
@@ -159,6 +181,7 @@ node-windows:
 
 node-not-ready:
   severity: error; warning for a worker that `--limit` leaves out
+  loss: none
   seen: The node's condition Ready is not true.
   why: Pods cannot move to this node, and the upgrade would wait for it in vain.
   fix: >-
@@ -167,6 +190,7 @@ node-not-ready:
 
 node-cordoned:
   severity: warning
+  loss: none
   seen: The node is cordoned. The finding says whether a kup-play run cordoned it.
   why: >-
     A cordoned node accepts no pods from drained nodes. If somebody else cordoned it, it stays cordoned after the
@@ -177,6 +201,7 @@ node-cordoned:
 
 node-pressure:
   severity: warning
+  loss: none
   seen: The node reports DiskPressure, MemoryPressure, PIDPressure or NetworkUnavailable.
   why: >-
     Pods that move to this node may be rejected or evicted. A node that comes under pressure during the downloads stops
@@ -187,12 +212,14 @@ node-pressure:
 
 control-plane-unstable:
   severity: error
+  loss: none
   seen: A static pod of the control plane crash-loops.
   why: During the upgrade, kubeadm would wait in vain for this pod to become ready.
   fix: Find the cause with `kubectl -n kube-system logs --previous POD`, and fix it.
 
 pod-start-fails:
   severity: error
+  loss: none
   seen: >-
     Before its first change, and again before kubeadm runs on a control plane node, an upgrade has found that a test pod
     does not start there, or that the container runtime lacks its sandbox image and cannot pull it.
@@ -202,6 +229,7 @@ pod-start-fails:
 
 apiserver-not-ready:
   severity: error; warning for an API server that has been down for less than five minutes
+  loss: none
   seen: >-
     An API server does not report ready at its own address, where [the gate](guard.md#before-each-node-the-gate) checks
     it.
@@ -212,6 +240,7 @@ apiserver-not-ready:
 
 mirror-pod-missing:
   severity: error if the kubelet has logged a refusal, otherwise warning
+  loss: none
   seen: A control plane node has the manifest of a static pod, but the API has no mirror pod for it.
   why: During the upgrade, kubeadm would look for this pod in the API in vain.
   fix: >-
@@ -220,18 +249,21 @@ mirror-pod-missing:
 
 node-manager:
   severity: warning
+  loss: none
   seen: The cluster runs a workload that drains or reboots nodes by itself, such as kured or Cluster Autoscaler.
   why: That workload could take a node down while the upgrade has another one out of service.
   fix: Pause the workload during the upgrade. The run takes [the lock of kured](guard.md#kured) itself.
 
 single-control-plane:
   severity: info
+  loss: none
   seen: The cluster has only one control plane node, and so only one API server.
   why: The Kubernetes API is unavailable while that API server restarts.
   fix: Choose a time at which the API can be unavailable for a minute.
 
 kubelet-through-balancer:
   severity: info
+  loss: none
   seen: The cluster has several control plane nodes, and `server` in their `kubelet.conf` points to a load balancer.
   why: >-
     An upgraded kubelet may reach an API server that is older than itself, which the version skew policy does not allow.
@@ -241,12 +273,14 @@ kubelet-through-balancer:
 
 kubelet-single-server:
   severity: warning
+  loss: none
   seen: Some kubelets connect to only one of several control plane nodes.
   why: These kubelets cannot reach the API while that node's API server restarts.
   fix: Set `server` in their `/etc/kubernetes/kubelet.conf` to the load balancer, and restart them.
 
 budget-blocks-drain:
   severity: error; warning if the drain policy resolves it
+  loss: none
   seen: >-
     A PodDisruptionBudget blocks an eviction when the drains are simulated in the order of the batches. The finding
     lists the owner of the pods and its replicas. A single replica that is
@@ -258,6 +292,7 @@ budget-blocks-drain:
 
 budgets-overlap:
   severity: error
+  loss: none
   seen: More than one PodDisruptionBudget selects the same pod.
   why: Kubernetes refuses every eviction of such a pod, so its node cannot be drained.
   fix: Narrow the selectors so that only one budget selects the pod.
@@ -265,6 +300,7 @@ budgets-overlap:
 bare-pod:
   severity: >-
     error; warning with `drain_force`, and for [pods that end by themselves](drains.md#pods-without-a-controller)
+  loss: refused
   seen: A pod on a node that will be drained has no controller, and `drain_wait_for` does not select it.
   why: >-
     Nothing would recreate the pod, so the drain refuses to evict it. With `drain_force`, the drain deletes it
@@ -275,6 +311,7 @@ bare-pod:
 
 pod-stuck:
   severity: error
+  loss: none
   seen: >-
     A pod is still Terminating after its grace period: a minute later if it has finalizers, or five minutes later if it
     has none.
@@ -285,6 +322,7 @@ pod-stuck:
 
 pod-cannot-return:
   severity: error if a workload would certainly lose its last working pod, otherwise warning
+  loss: none
   seen: >-
     A workload's evicted pods [would not come back](drains.md#pods-that-cannot-come-back), or might not. The precheck
     tries a dry run through admission, and checks the pods' images and the objects that they refer to.
@@ -292,25 +330,35 @@ pod-cannot-return:
   fix: Repair the workload. If you ignore this finding, you accept the outage, and the drain accepts it too.
 
 job-ended:
-  severity: warning
+  severity: warning; if you ignore it, the drain evicts the pod
+  loss: awaited
   seen: >-
-    A drain would evict the pod of a Job that has no retry left, or a running step of another controller, such as Argo
+    A node that will be drained runs a Job that has no retry left, or a step of another controller, such as Argo
     Workflows, Tekton or Spark.
-  why: The Job would fail for good. A step is lost unless its controller retries it.
-  fix: Add the entry from the finding to `drain_wait_for`, so that the drain waits for the pod to finish.
+  why: >-
+    An eviction would end that work for good, so [the drain waits](drains.md#jobs) until it has finished, and stops at
+    its time limit. It does not wait for the pods of a controller that it does not know.
+  fix: >-
+    Start the run when the work has finished, or accept its end with the option in the finding. For an unknown
+    controller, add the entry from the finding to `drain_wait_for`.
 
 pod-empty-dir:
-  severity: warning for a database or a replicated StatefulSet; otherwise info; error without `drain_delete_emptydir_data`
+  severity: >-
+    error if a known database loses its data, or if you set `drain_delete_emptydir_data: false`; warning if the precheck
+    cannot tell; otherwise info
+  loss: refused
   seen: >-
-    Pods on the drained nodes have emptyDir volumes. A workload gets a warning if [its data seem to be
+    Pods on the drained nodes have emptyDir volumes. A workload has its own finding if [its data seem to be
     there](drains.md#data-in-an-emptydir).
   why: >-
     An eviction deletes the files in these volumes for good.
   fix: >-
-    Back up the data, or move it to a persistent volume. Nothing needs to be done for a cache.
+    Back up the data, or move it to a persistent volume. If you ignore this finding, you accept the loss. Nothing needs
+    to be done for a cache.
 
 pod-local-volume:
   severity: warning
+  loss: none
   seen: >-
     Pods on this node have volumes that no other node can use.
   why: >-
@@ -319,15 +367,29 @@ pod-local-volume:
     Plan for the downtime, or check that their other replicas can take over.
 
 pod-leaves-data:
-  severity: error for a claim and for a single replica; warning otherwise, or if the precheck cannot tell
+  severity: error for a claim, a StatefulSet and a single replica; warning otherwise, or if the precheck cannot tell
+  loss: refused
   seen: A drain could move pods away from [their data in a directory of the node](drains.md#data-and-ports-of-a-node).
   why: The data stays on the old node, so the pods would start on another node without it.
   fix: >-
     Pin the volume or the workload to the node with the command in the finding. Give a system component a network
     volume instead. If you ignore this finding, you accept the move.
 
+database-last-pod:
+  severity: error
+  loss: refused
+  seen: >-
+    All ready pods of a StatefulSet with volumes are on nodes that are drained together, and other pods keep them from
+    the remaining nodes.
+  why: >-
+    After the first eviction, [the last pod](drains.md#the-last-pod-of-a-statefulset) can be promoted, and accept writes
+    that no peer receives. They can be lost when it is evicted too.
+  fix: >-
+    Add a node for its pods, or move one of them to another node. If you ignore this finding, you accept the loss.
+
 host-port-moves:
-  severity: warning
+  severity: error for the only pod of a workload on port 80 or 443, otherwise warning
+  loss: refused
   seen: >-
     A drain moves a pod with a host port to another node. Ports for probes and metrics do not count, nor do those of
     system components, except 80 and 443.
@@ -339,12 +401,14 @@ host-port-moves:
 
 pod-loses-neighbour:
   severity: error
+  loss: none
   seen: A pod has a required affinity to other pods, which a drain can move to nodes where it cannot follow.
   why: After its own eviction, the pod would find no node that satisfies its affinity.
   fix: Limit both workloads to the same nodes, or make the affinity a preference.
 
 pod-no-place:
   severity: warning
+  loss: none
   seen: >-
     During the drain, no other node accepts these pods, because of taints, selectors, cordons or spread constraints.
     Their workloads have no other ready pod.
@@ -355,6 +419,7 @@ pod-no-place:
 
 pod-no-room:
   severity: warning
+  loss: none
   seen: >-
     No other node has enough free CPU, memory or other resources for the requests of some pods while their node is
     drained.
@@ -363,6 +428,7 @@ pod-no-room:
 
 webhook-blocks-pods:
   severity: error; warning if the webhook can return by itself, or has `matchConditions`
+  loss: none
   seen: >-
     An admission webhook for pods has `failurePolicy: Fail`, and either no ready pod serves it, or a drain would evict
     all of its pods at once.
@@ -373,6 +439,7 @@ webhook-blocks-pods:
 
 eviction-refused:
   severity: error; warning if the webhook asks to try again (429, 500)
+  loss: none
   seen: >-
     An admission webhook refused a dry run of a pod's eviction. If a webhook decides about evictions, the precheck tries
     one pod of each controller.
@@ -383,6 +450,7 @@ eviction-refused:
 
 operator-budget:
   severity: info
+  loss: none
   seen: >-
     An [operator](../guides/databases.md) has PodDisruptionBudgets that deliberately allow no disruption until the node
     is cordoned.
@@ -391,6 +459,7 @@ operator-budget:
 
 operator-blocks-drain:
   severity: error; warning with the drain policy `skip`
+  loss: none
   seen: >-
     An operator manages an object whose pods it would never release for a drain, such as a database with no instance
     that could take over.
@@ -399,6 +468,7 @@ operator-blocks-drain:
 
 operator-risk:
   severity: warning
+  loss: none
   seen: A workload that an operator manages needs attention during the upgrade. The finding says which risk applies.
   why: >-
     Patroni without `failsafe_mode` accepts no writes while a single API server restarts. Other risks are servers that
@@ -407,12 +477,14 @@ operator-risk:
 
 data-degraded:
   severity: error; warning for objects in `health_ignore`
+  loss: none
   seen: A database or a volume is missing a replica.
   why: A drain could take away another replica, so no node is drained until the object has recovered.
   fix: Repair the database or volume. To proceed without waiting for it, add it to `health_ignore`.
 
 condition-doubtful:
   severity: warning
+  loss: none
   seen: >-
     `wait_for_objects` or a drain setting refers to a namespace or PodDisruptionBudget that does not exist, or uses a
     variable that no object has.
@@ -421,6 +493,7 @@ condition-doubtful:
 
 removed-api-object:
   severity: error if the kind itself is removed, otherwise warning
+  loss: none
   seen: >-
     Objects are written in an API version that the target does not serve, according to their field managers or their
     last-applied configuration.
@@ -433,6 +506,7 @@ removed-api-object:
 
 removed-api-requested:
   severity: warning
+  loss: none
   seen: >-
     A client has requested an API version that the target does not serve, according to the API server's metric
     `apiserver_requested_deprecated_apis`.
@@ -443,18 +517,21 @@ removed-api-requested:
 
 removed-api-helm:
   severity: error
+  loss: none
   seen: The manifest of an installed Helm release contains an API version that the target does not serve.
   why: After the cluster's upgrade, every `helm upgrade` and `helm uninstall` of this release would fail.
   fix: Upgrade the release now to a chart without that API version, or run `helm mapkubeapis`.
 
 still-broken:
   severity: error; warning if the object's pod template has changed since, or while a run has left a node cordoned
+  loss: none
   seen: An object [worked before an earlier run](../guides/failed-upgrade.md#a-second-try), and does not work now.
   why: The earlier run may have broken it, and continuing could spread the damage to more nodes.
   fix: Repair, delete or scale down the workload, or roll back. To accept it as it is, add it to `health_ignore`.
 
 workload-failing:
   severity: info
+  loss: none
   seen: >-
     These workloads have pods that crash-loop, or that have not been ready for five minutes.
   why: >-
@@ -465,6 +542,7 @@ workload-failing:
 
 api-not-read:
   severity: warning
+  loss: none
   seen: The precheck could not read some objects from the API, or some files on a host.
   why: The checks that need them did not run, so problems may go unreported.
   fix: >-
@@ -473,6 +551,7 @@ api-not-read:
 
 not-checked:
   severity: info
+  loss: none
   seen: >-
     The precheck lacked the permissions to ask some [questions of the run](precheck.md#the-runs-own-questions) in
     advance, or admission refuses the test pod.
@@ -487,6 +566,7 @@ setting-removed:
   severity: >-
     error; warning for flags that the upgrade removes from a manifest, for containerd, and for what is not confirmed;
     info for kubeadm's feature gates
+  loss: none
   seen: >-
     The target does not accept a flag (also of etcd), feature gate, admission plugin or API version, or locks a feature
     gate to the other value; the precheck reads kubeadm's `extraArgs`, the ConfigMaps `kubelet-config` and `kube-proxy`,
@@ -502,6 +582,7 @@ setting-removed:
 
 runtime-unsupported:
   severity: error; warning for CRI-O, for runc, and for containerd 1.6 or later
+  loss: none
   seen: >-
     The target does not support the node's container runtime: Docker without cri-dockerd from 1.24 on, containerd before
     1.6 from 1.26 on, containerd before 2.2 from 1.36 on, or CRI-O of another minor version than the target. The finding
@@ -513,6 +594,7 @@ runtime-unsupported:
 
 runtime-step-unsupported:
   severity: warning
+  loss: none
   seen: >-
     The step from the installed containerd to `containerd_version`, or to the version in the host's updates, is too
     large.
@@ -523,6 +605,7 @@ runtime-step-unsupported:
 
 runtime-kept:
   severity: warning; error if containerd is not from a package
+  loss: none
   seen: >-
     `containerd_version` is set, but a node already has a later version. Or its containerd is not from a package, and
     `containerd_programs` is missing or cannot be used.
@@ -533,6 +616,7 @@ runtime-kept:
 
 runtime-major-version:
   severity: warning
+  loss: none
   seen: >-
     `containerd_version` or the host's updates would install a new major version of containerd.
   why: >-
@@ -544,6 +628,7 @@ runtime-major-version:
 
 runtime-breaks-mirrors:
   severity: error
+  loss: none
   seen: The version of containerd that would be installed has a defect that affects this host's registry mirrors.
   why: >-
     That version either does not start with `registry.mirrors`, or ignores the mirrors if `config_path` has several
@@ -552,6 +637,7 @@ runtime-breaks-mirrors:
 
 host-updates-unknown:
   severity: error; warning if only the host's package lists are old
+  loss: none
   seen: >-
     `--update-hosts` was given, but the precheck cannot list a host's updates, or cannot refresh its package lists.
   why: The plan cannot show all the updates that this host would get.
@@ -559,6 +645,7 @@ host-updates-unknown:
 
 packages-excluded:
   severity: info; warning if a pattern matches no installed package
+  loss: none
   seen: >-
     The finding lists the installed packages that a pattern in `maintenance_exclude` holds back, or says that there are
     none.
@@ -567,12 +654,14 @@ packages-excluded:
 
 app-check-fails:
   severity: error
+  loss: none
   seen: An entry of `app_checks` already fails before the upgrade.
   why: An upgrade stops at a failing entry, so this finding cannot be ignored.
   fix: Repair the application, or correct the entry in `app_checks`.
 
 backup-password-missing:
   severity: warning
+  loss: none
   seen: >-
     `backup_encrypt` is set, but no vault password was given.
   why: An upgrade would stop, because it cannot encrypt the backup.
@@ -580,6 +669,7 @@ backup-password-missing:
 
 own-host-reboot:
   severity: warning
+  loss: none
   seen: >-
     A reboot is needed on [the host on which kup-play runs](../guides/maintenance.md#the-host-on-which-kup-play-runs).
   why: >-
@@ -589,6 +679,7 @@ own-host-reboot:
 
 own-node-only:
   severity: error
+  loss: none
   seen: >-
     The [operator's](../guides/operator.md) pod, in which kup-play runs, is on a node that will be drained, and no other
     node can take that pod.
@@ -597,6 +688,7 @@ own-node-only:
 
 boot-swap:
   severity: error; warning if the swap does not exist, or a script may turn it off
+  loss: none
   seen: >-
     The check [before a reboot](../guides/maintenance.md#before-a-reboot) found swap that the next boot would turn on.
   why: The host's kubelet refuses to start with swap, so the node would not return after the reboot.
@@ -604,6 +696,7 @@ boot-swap:
 
 boot-unit:
   severity: error; warning for firewalld, or if a script may start the service
+  loss: none
   seen: >-
     The host may be rebooted, and the next boot would not start the kubelet or the container runtime, or would start a
     firewalld that is now stopped.
@@ -612,6 +705,7 @@ boot-unit:
 
 boot-kernel-setting:
   severity: warning
+  loss: none
   seen: >-
     The host may be rebooted, and no file sets `br_netfilter`, forwarding, the sysctls of `protectKernelDefaults` or
     SELinux's permissive mode as they are now.
@@ -620,6 +714,7 @@ boot-kernel-setting:
 
 boot-mount:
   severity: error; warning if a script may mount it
+  loss: none
   seen: >-
     The host may be rebooted, and the next boot would not mount a file system with the data of etcd, the kubelet, the
     runtime or local volumes. Or fstab lists a device that does not exist.
@@ -628,12 +723,14 @@ boot-mount:
 
 boot-kernel:
   severity: error; warning for lack of space with dnf and zypper
+  loss: none
   seen: The host may be rebooted, and its new kernel has no initramfs, or `/boot` has no room for one.
   why: The host may not boot without an initramfs.
   fix: Run the command in the finding as root on the host.
 
 cgroup-v1:
   severity: error
+  loss: none
   seen: The host uses cgroup v1, and the target is 1.35 or later.
   why: From 1.35 on, the kubelet does not start with cgroup v1 unless `failCgroupV1` is false.
   fix: >-
@@ -642,6 +739,7 @@ cgroup-v1:
 
 cgroup-driver-changes:
   severity: error
+  loss: none
   seen: The upgrade goes from 1.21 to 1.22, and a kubelet has no `cgroupDriver` setting, so it uses cgroupfs.
   why: >-
     The new kubeadm would switch the kubelet to systemd, but not the container runtime, and the two must use the same
@@ -651,6 +749,7 @@ cgroup-driver-changes:
 
 node-label-removed:
   severity: error for a workload; info about the label itself
+  loss: none
   seen: >-
     Nodes have the label `node-role.kubernetes.io/master`, which kubeadm removes in the upgrade to 1.24. Each workload
     or CronJob that needs the label is reported.
@@ -661,6 +760,7 @@ node-label-removed:
 
 node-taint-added:
   severity: error; warning for a DaemonSet, whose pods stay until they terminate
+  loss: none
   seen: A workload or CronJob needs a control plane node, but tolerates only its old taint.
   why: >-
     In the upgrade to 1.24, kubeadm adds the taint `node-role.kubernetes.io/control-plane`, which keeps the workload's
@@ -669,6 +769,7 @@ node-taint-added:
 
 volume-plugin-removed:
   severity: error
+  loss: none
   seen: >-
     Pods use volumes whose plugin the target lacks, such as `glusterfs` from 1.26 on, `rbd` and `cephfs` from 1.31 on,
     or `gitRepo` from 1.33 on.
@@ -680,6 +781,7 @@ volume-plugin-removed:
 
 feature-changed:
   severity: error if the failure is certain, otherwise warning
+  loss: none
   seen: >-
     Objects of the cluster use a feature that [works differently in the
     target](precheck.md#what-the-target-changes-for-your-objects).
@@ -690,6 +792,7 @@ feature-changed:
 
 feature-deprecated:
   severity: info
+  loss: none
   seen: >-
     Objects of the cluster use a feature that is [deprecated in the
     target](precheck.md#what-the-target-changes-for-your-objects).
@@ -700,12 +803,14 @@ feature-deprecated:
 
 alert-firing:
   severity: warning
+  loss: none
   seen: The Prometheus at `prometheus_url` reports alerts that match `prometheus_query`, or it cannot be queried.
   why: The gate before each node stays closed while this lasts, so no node is taken down.
   fix: Resolve the alerts, or exclude them in `prometheus_query`. If the query fails, check `prometheus_url`.
 
 addon-unsupported:
-  severity: warning
+  severity: error for a network plugin that is two or more minor versions beyond its range; otherwise warning
+  loss: none
   seen: >-
     The installed release of an [add-on](precheck.md#add-ons) does not support the target, is much older than all
     releases that kup-play knows, or belongs to a project that has ended.
@@ -717,6 +822,7 @@ addon-unsupported:
 
 release-unsupported:
   severity: warning
+  loss: none
   seen: >-
     The `kubeVersion` of an installed Helm chart excludes the target.
   why: >-
@@ -727,6 +833,7 @@ release-unsupported:
 
 addon-unknown:
   severity: info
+  loss: none
   seen: >-
     The cluster has add-ons, operators, Helm releases or custom APIs that the precheck has not judged.
   why: >-
@@ -737,6 +844,7 @@ addon-unknown:
 
 etcd-unreachable:
   severity: error
+  loss: none
   seen: >-
     The etcd member of a control plane node does not answer etcdctl, or the host has no client with which to query it.
   why: The member may be down, and etcd could then lose its quorum when another member restarts.
@@ -746,6 +854,7 @@ etcd-unreachable:
 
 etcd-split:
   severity: error
+  loss: none
   seen: >-
     The etcd members of the control plane nodes belong to different etcd clusters, as after a restore that left some
     nodes out.
@@ -754,6 +863,7 @@ etcd-split:
 
 etcd-member-unhealthy:
   severity: error
+  loss: none
   seen: An etcd member fails `etcdctl endpoint health`.
   why: The upgrade takes members down in turn, and etcd needs a healthy majority throughout.
   fix: >-
@@ -762,12 +872,14 @@ etcd-member-unhealthy:
 
 etcd-quorum-at-risk:
   severity: error
+  loss: none
   seen: Too few etcd members are healthy to keep the quorum when the next control plane node goes down.
   why: Without a quorum, etcd accepts no writes, and the Kubernetes API stops working.
   fix: Start the members that are down. If a member's data is lost or corrupt, run `kup-play etcd replace-member HOST`.
 
 etcd-even-members:
   severity: warning
+  loss: none
   seen: The etcd cluster has an even number of voting members.
   why: >-
     An even number tolerates no more failures than one member fewer would. With two members, etcd cannot write while
@@ -776,12 +888,14 @@ etcd-even-members:
 
 etcd-learner:
   severity: error
+  loss: none
   seen: An etcd member is a learner, and does not vote yet.
   why: A learner does not count towards the quorum. Its node is either still joining, or did not finish joining.
   fix: If the node is joining now, wait for it. Otherwise, complete the join with `kup-play etcd replace-member HOST`.
 
 etcd-member-unknown:
   severity: warning
+  loss: none
   seen: An etcd member has a name that no control plane node in the inventory has.
   why: >-
     The upgrade does not cover this member. If its host is gone, the member still counts when etcd computes its quorum.
@@ -789,12 +903,14 @@ etcd-member-unknown:
 
 etcd-member-missing:
   severity: error
+  loss: none
   seen: A control plane node has no static pod manifest for etcd, although other control plane nodes have one.
   why: The node runs no etcd member, so etcd may tolerate fewer failures during the upgrade than you expect.
   fix: Restore the manifest. If the host was reset or reinstalled, run `kup-play etcd replace-member HOST`.
 
 etcd-external:
   severity: info; warning if etcd is too old, or no control plane node can query it
+  loss: none
   seen: >-
     The cluster uses an etcd that kubeadm does not manage. The finding gives the version of etcd that the target needs.
   why: >-
@@ -806,6 +922,7 @@ etcd-external:
 
 etcd-not-local:
   severity: error
+  loss: none
   seen: >-
     The ConfigMap `kubeadm-config` has `etcd.local`, but no control plane node has a static pod for etcd: the API
     servers use an external one.
@@ -816,6 +933,7 @@ etcd-not-local:
 
 etcd-alarm:
   severity: error
+  loss: none
   seen: An etcd member has raised the alarm NOSPACE or CORRUPT.
   why: While the alarm is active, etcd refuses writes, so the upgrade cannot proceed.
   fix: >-
@@ -824,12 +942,14 @@ etcd-alarm:
 
 etcd-database-large:
   severity: warning
+  loss: none
   seen: An etcd member's database uses more than 80% of its quota.
   why: If the database reaches the quota, etcd raises the alarm NOSPACE and refuses writes.
   fix: Run `kup-play etcd defragment` before you upgrade.
 
 etcd-disk-slow:
   severity: warning
+  loss: none
   seen: >-
     The 99th percentile of etcd's disk latency exceeds a limit in etcd's documentation: 10 ms for its log, or 25 ms for
     its database.
@@ -839,6 +959,7 @@ etcd-disk-slow:
 etcd-version-gate:
   severity: >-
     error; warning if the member list of a single-member etcd is unreadable, or while another upgrade comes first
+  loss: none
   seen: >-
     The target is 1.34 or later, which brings etcd 3.6, and members are older than 3.5, or are older than 3.5.26 and
     still have removed members or former learners in the list that 3.6 uses. Or the target is 1.37 or later, which
@@ -851,18 +972,21 @@ etcd-version-gate:
 
 restore-program-missing:
   severity: warning
+  loss: none
   seen: Neither the host nor an image in containerd or CRI-O has a binary that restores etcd snapshots.
   why: A rollback could not restore etcd on this host.
   fix: Copy `etcdutl` of etcd's minor version to `/usr/local/bin` on the host.
 
 host-unreachable:
   severity: error
+  loss: none
   seen: The precheck cannot connect to a host with SSH, or privilege escalation (`become`) fails there.
   why: The host can be neither checked nor upgraded.
   fix: Make sure that SSH and privilege escalation work on every host of the upgrade.
 
 certificate-expired:
   severity: error; warning for the kubelet's own serving certificate (`kubelet.crt`)
+  loss: none
   seen: A certificate in `/etc/kubernetes` or one of the kubelet's certificates has expired.
   why: Connections that depend on this certificate fail. The exception is `kubelet.crt`, which clients do not verify.
   fix: >-
@@ -871,6 +995,7 @@ certificate-expired:
 
 certificate-expires-soon:
   severity: warning
+  loss: none
   seen: A certificate expires within `precheck_certificate_days` (30 days by default).
   why: Once it has expired, connections that depend on it fail.
   fix: >-
@@ -879,18 +1004,21 @@ certificate-expires-soon:
 
 certificate-not-yet-valid:
   severity: error
+  loss: none
   seen: A certificate is not valid yet, often because a clock is wrong.
   why: Connections that depend on this certificate fail until it becomes valid.
   fix: Check the clocks of this host and of the host that signed the certificate, and correct the one that is wrong.
 
 certificate-unreadable:
   severity: warning
+  loss: none
   seen: A file that should contain a certificate cannot be read or parsed.
   why: Components that need this certificate cannot start.
   fix: Inspect the file that the finding reports, and restore it if it is damaged.
 
 kubelet-identity:
   severity: error on a control plane node that kubeadm has to upgrade, otherwise warning
+  loss: none
   seen: >-
     The node's `kubelet.conf` has the certificate of another client, for example because it is a copy of `admin.conf`.
   why: During an upgrade, kubeadm takes the node's name from this certificate, and fails if no node has that name.
@@ -900,6 +1028,7 @@ kubelet-identity:
 
 certificate-not-renewable:
   severity: error
+  loss: none
   seen: A certificate that kubeadm renews has no extended key usage, like many that are made with openssl.
   why: Renewing such a certificate makes kubeadm fail in the middle of the upgrade.
   fix: >-
@@ -908,6 +1037,7 @@ certificate-not-renewable:
 
 disk-space:
   severity: error
+  loss: none
   seen: >-
     A host has too little [room above the kubelet's thresholds](precheck.md#disk-space) for the packages, images,
     updates and copies of etcd that it will get. Or `backup_root` on this machine has too little room for the snapshot.
@@ -916,6 +1046,7 @@ disk-space:
 
 kubeadm-tmp-elsewhere:
   severity: error
+  loss: none
   seen: >-
     `/etc/kubernetes/tmp` is on a different file system from the static pod manifests.
   why: During the upgrade, kubeadm moves manifests there by renaming them, which works only within one file system.
@@ -923,6 +1054,7 @@ kubeadm-tmp-elsewhere:
 
 path-read-only:
   severity: error
+  loss: none
   seen: >-
     The Kubernetes binaries, their configuration or a backup directory is on a read-only file system, or you cannot
     write to `backup_root` on this machine.
@@ -933,6 +1065,7 @@ path-read-only:
 
 swap-active:
   severity: error if the kubelet refuses swap, otherwise info
+  loss: none
   seen: >-
     `/proc/swaps` shows that swap is active on the host.
   why: Unless `failSwapOn` is false, the kubelet does not start with swap, and the upgrade restarts the kubelet.
@@ -942,6 +1075,7 @@ swap-active:
 
 kubelet-checkpoint:
   severity: error; warning if the run does not restart that kubelet
+  loss: none
   seen: >-
     The policy in the kubelet's `cpu_manager_state` or `memory_manager_state` conflicts with
     [the settings of its next start](precheck.md#the-kubelets-state-files).
@@ -950,6 +1084,7 @@ kubelet-checkpoint:
 
 kubelet-change-pending:
   severity: warning for flags; info for a configuration file
+  loss: none
   seen: >-
     The kubelet's unit has other flags than the running kubelet, or one of its configuration files was written after it
     started.
@@ -962,12 +1097,14 @@ kubelet-change-pending:
 
 clock-skew:
   severity: error from 30 s, warning from 2 s
+  loss: none
   seen: A host's clock differs from those of the other hosts by 2 seconds or more.
   why: A small difference can disturb etcd and leases. A large one breaks certificates and tokens.
   fix: Synchronize the clock with NTP, for example with `timedatectl set-ntp true` or `chronyc makestep`.
 
 foreign-manifest:
   severity: error if the file is a copy of a component's manifest, otherwise warning
+  loss: none
   seen: The directory of static pod manifests contains a file that kubeadm does not manage.
   why: >-
     The kubelet runs these files too, and may run a copy instead of the upgraded component. The upgrade does not change
@@ -978,12 +1115,14 @@ foreign-manifest:
 
 manifest-missing:
   severity: error
+  loss: none
   seen: A control plane node has no static pod manifest for the API server, the controller manager or the scheduler.
   why: Only components that run as static pods can be upgraded by kubeadm.
   fix: Restore the manifest. If the host is not a control plane node, remove it from that group in the inventory.
 
 package-missing:
   severity: error
+  loss: none
   seen: On this host, kubeadm or the kubelet is not installed as a package.
   why: >-
     The upgrade works by replacing the packages of kubeadm, the kubelet and kubectl. Of these, only kubectl can be
@@ -992,6 +1131,7 @@ package-missing:
 
 program-hidden:
   severity: error for kubeadm, unless it is a script; otherwise warning
+  loss: none
   seen: A kubeadm, kubelet or kubectl comes earlier in `PATH` than the binary that the upgrade replaces.
   why: The earlier binary keeps its version. The upgrade runs the first kubeadm in `PATH`, so it would run the old one.
   fix: >-
@@ -1000,6 +1140,7 @@ program-hidden:
 
 package-not-held:
   severity: warning
+  loss: none
   seen: >-
     Kubernetes packages are not held: `apt-mark showhold` does not list them, or, with dnf and zypper, no exclude or
     lock hides them.
@@ -1008,6 +1149,7 @@ package-not-held:
 
 packages-not-checked:
   severity: warning
+  loss: none
   seen: >-
     Your own `kubeadm/packages.yml` replaces the package manager, so the precheck does not query the package manager.
   why: The precheck cannot tell whether your tasks can install the target, or restore the current version in a rollback.
@@ -1015,12 +1157,14 @@ packages-not-checked:
 
 tools-held:
   severity: info
+  loss: none
   seen: The package `cri-tools` is held or excluded, and has an older minor version than the target.
   why: Neither the upgrade nor an update of the host replaces it, so crictl stays at the old version.
   fix: Update `cri-tools` after the upgrade, or stop holding it.
 
 package-manager-broken:
   severity: error
+  loss: none
   seen: >-
     `dpkg --audit` reports a problem with the host's packages. Hosts with dnf or zypper are not checked.
   why: The installation of the new packages can fail until this is repaired.
@@ -1028,12 +1172,14 @@ package-manager-broken:
 
 package-manager-busy:
   severity: warning
+  loss: none
   seen: Another process holds the dpkg lock on the host.
   why: The upgrade cannot install packages while the lock is held, and waits two minutes for it.
   fix: Let that process finish before you upgrade.
 
 target-repository-missing:
   severity: error
+  loss: none
   seen: >-
     No repository of the host offers any package of the target's minor version. The finding says so if the host still
     uses one of the [former repositories](../guides/old-clusters.md#the-former-package-repositories).
@@ -1044,6 +1190,7 @@ target-repository-missing:
 
 package-version-missing:
   severity: error
+  loss: none
   seen: >-
     The host's repositories offer the target's minor version, but not the target itself. Or `kube_package_version` does
     not match an available package of the target.
@@ -1054,12 +1201,14 @@ package-version-missing:
 
 package-not-installable:
   severity: error
+  loss: none
   seen: The target's packages are available, but a simulated installation of them fails.
   why: The real installation would fail in the same way during the upgrade.
   fix: Fix the problem that the package manager reports in the finding.
 
 rollback-package-missing:
   severity: warning; error in a rollback and in `rollback --trial`
+  loss: none
   seen: >-
     The packages that a rollback would install are neither in the repository of their minor version nor in the package
     manager's cache.
@@ -1068,6 +1217,7 @@ rollback-package-missing:
 
 rollback-state-missing:
   severity: warning
+  loss: none
   seen: >-
     Somebody has begun to upgrade a control plane node without a backup: a component already runs the target, and the
     host has no saved state of the previous version.
@@ -1076,6 +1226,7 @@ rollback-state-missing:
 
 image-missing:
   severity: info; error with `precheck_require_images`
+  loss: none
   seen: The host's container runtime does not have all the images of the target yet.
   why: The images are pulled during the upgrade, so the host has to reach the registry then.
   fix: >-
@@ -1083,6 +1234,7 @@ image-missing:
 
 image-not-pullable:
   severity: error; warning if the kubelet [may have other means](precheck.md#images)
+  loss: none
   seen: >-
     With `--pull` or in `rollback --trial`, an image could not be pulled. The finding has the runtime's last message.
   why: The component that needs this image cannot start on the host without it.
@@ -1092,6 +1244,7 @@ image-not-pullable:
 
 image-name-short:
   severity: warning
+  loss: none
   seen: Pods use images without a registry in their name, and a host with CRI-O searches several registries.
   why: On such a host, [CRI-O 1.34](../guides/cri-o.md#short-image-names) refuses to pull these images.
   fix: >-
@@ -1100,6 +1253,7 @@ image-name-short:
 
 crictl-missing:
   severity: warning
+  loss: none
   seen: The host needs crictl, but does not have it.
   why: >-
     Without crictl, kup-play cannot pull images in advance with a runtime other than containerd, or test whether a new
@@ -1108,6 +1262,7 @@ crictl-missing:
 
 repository-key:
   severity: error if apt refuses the repository, otherwise warning
+  loss: none
   seen: >-
     The [key of the repository](precheck.md#the-key-of-the-repository) with the Kubernetes packages is missing, has
     expired, or expires within a month.
@@ -1118,6 +1273,7 @@ repository-key:
 
 configuration-missing:
   severity: error
+  loss: none
   seen: The ConfigMap `kubeadm-config` or `kubelet-config` is missing or unusable.
   why: The upgrade needs both, because kubeadm generates the new manifests and the kubelet's configuration from them.
   fix: >-
@@ -1126,6 +1282,7 @@ configuration-missing:
 
 configuration-pending:
   severity: info; warning for `serverTLSBootstrap`, whose certificates somebody has to approve
+  loss: none
   seen: The ConfigMap `kubeadm-config` or `kubelet-config`, or a patch, has changes that a node does not have yet.
   why: >-
     The upgrade applies these changes. With `serverTLSBootstrap`, logs, exec and metrics of the node fail until its
@@ -1136,12 +1293,14 @@ configuration-pending:
 
 configuration-managed:
   severity: warning
+  loss: none
   seen: A tool such as Argo CD or Flux manages the ConfigMap `kubeadm-config` or `kubelet-config`.
   why: That tool may revert what the upgrade writes to the ConfigMap.
   fix: Suspend its synchronization during the upgrade, and copy the ConfigMap's new content to its source afterwards.
 
 manifest-edited:
   severity: info; warning if the edits are not kept, or an entry of `drop_edits` matches nothing
+  loss: none
   seen: >-
     One of the four static pod manifests of the control plane has [manual edits](../guides/edits.md), or an entry of
     `drop_edits` matches no edit.
@@ -1152,6 +1311,7 @@ manifest-edited:
 
 kubelet-edited:
   severity: info; warning if the edits are not kept
+  loss: none
   seen: The kubelet's configuration or its systemd unit has manual edits.
   why: The upgrade replaces these files, and the finding says whether it keeps the edits or discards them.
   fix: >-
@@ -1159,6 +1319,7 @@ kubelet-edited:
 
 addon-edited:
   severity: info; warning if the edits are not kept
+  loss: none
   seen: The objects of CoreDNS or kube-proxy have manual edits.
   why: The upgrade writes these objects again, and the finding says whether it keeps the edits or discards them.
   fix: >-
@@ -1166,6 +1327,7 @@ addon-edited:
 
 addon-left-alone:
   severity: info; error if the upgrade cannot disable the add-on; warning for a newer CoreDNS with a target before 1.32
+  loss: none
   seen: >-
     CoreDNS or kube-proxy is absent, turned off or managed by something else, or CoreDNS is newer than kubeadm knows.
   why: >-
@@ -1178,6 +1340,7 @@ addon-left-alone:
 
 patches-found:
   severity: info; warning if the patches are not used; error if no host has the directory `kubeadm_patches`
+  loss: none
   seen: A host has your patches for kubeadm, or no host has the directory that `kubeadm_patches` specifies.
   why: The upgrade writes new manifests, which lack the changes of any patch that it does not use.
   fix: >-
@@ -1186,6 +1349,7 @@ patches-found:
 
 edit-lost:
   severity: error
+  loss: refused
   seen: >-
     A manual edit [cannot be kept](../guides/edits.md#edits-that-cannot-be-kept), or `keep_edits` is off and an edit
     protects the cluster.
@@ -1196,6 +1360,7 @@ edit-lost:
 
 edits-unknown:
   severity: error
+  loss: none
   seen: >-
     A host's kubeadm refuses the configuration or a patch, so the precheck cannot compare the host's files with those
     that kubeadm writes.
@@ -1204,12 +1369,14 @@ edits-unknown:
 
 host-proxy:
   severity: info
+  loss: none
   seen: A control plane node has proxy variables that its components do not have.
   why: The upgrade does not add these variables, so the components keep running without them.
   fix: You do not need to do anything, unless the components should use the proxy.
 
 kubeadm-refuses:
   severity: error; warning if the refusal is not certain
+  loss: none
   seen: >-
     One of [the run's own questions](precheck.md#the-runs-own-questions) failed: a dry run of what kubeadm and the
     kubelets write, or a check of the addresses of the runtime and etcd that kubeadm uses. After the download and in a
@@ -1221,12 +1388,14 @@ kubeadm-refuses:
 
 kubeadm-unchecked:
   severity: warning
+  loss: none
   seen: The target's kubeadm could not run its preflight checks in advance on a host.
   why: The checks still run during the upgrade, so a problem would show only then.
   fix: To have the checks run early, fix the cause that the finding reports.
 
 component-refuses:
   severity: error
+  loss: none
   seen: >-
     In a [trial](../guides/trial.md), a component of the target does not start with the cluster's settings. In
     `rollback --trial`, the component is one of the previous version.
@@ -1237,24 +1406,28 @@ component-refuses:
 
 object-unreadable:
   severity: error
+  loss: none
   seen: In a trial, the API server of the version being tried cannot read a stored object.
   why: With that version, no client could list the objects of this kind.
   fix: Repair or delete the object that the finding reports while the cluster still runs its current version.
 
 manifest-refused:
   severity: error
+  loss: none
   seen: In a trial, the new API server refuses an object from the manifests that you supplied.
   why: Applying this manifest would fail after the upgrade.
   fix: Change the manifest before you upgrade. `kup-play deprecations --fix` converts old API versions.
 
 trial-skipped:
   severity: warning
+  loss: none
   seen: The trial did not take place, did not stay within its memory, or does not work even for the current version.
   why: The trial does not show whether the version being tried works with the cluster's settings and data.
   fix: Fix the cause that the finding reports, and repeat the trial.
 
 rollback-refused:
   severity: error
+  loss: none
   seen: >-
     The command [`rollback --trial`](../guides/rollback.md#can-i-still-roll-back) cannot plan a rollback of the cluster.
   why: A real rollback would be refused for the same reason.
@@ -1262,6 +1435,7 @@ rollback-refused:
 
 rollback-restores-etcd:
   severity: error
+  loss: refused
   seen: >-
     `rollback --trial` found that a rollback would have to restore etcd from its snapshot.
   why: Everything written to the cluster since that snapshot would be lost.
@@ -1269,6 +1443,7 @@ rollback-restores-etcd:
 
 rollback-conflict:
   severity: warning
+  loss: none
   seen: >-
     `rollback --trial` found a value that both the upgrade and somebody else have changed.
   why: A rollback cannot tell whether to restore the previous value or keep the current one.
@@ -1276,6 +1451,7 @@ rollback-conflict:
 
 rollback-kind-lost:
   severity: error
+  loss: refused
   seen: >-
     `rollback --trial` found an object of a kind that the previous version does not serve.
   why: After a rollback, the object has no effect, and no client can see it.
@@ -1283,6 +1459,7 @@ rollback-kind-lost:
 
 rollback-field-lost:
   severity: error
+  loss: refused
   seen: >-
     `rollback --trial` found an object with fields that the previous version drops.
   why: After a rollback, these fields have no effect, and the next write to the object loses them.
@@ -1290,6 +1467,7 @@ rollback-field-lost:
 
 snapshot-other-version:
   severity: error
+  loss: none
   seen: >-
     `etcd restore` found that the snapshot's backup is of another minor version than the manifests of the API servers.
   why: >-

@@ -70,8 +70,8 @@ impl Output {
             workers: self.workers.clone(),
             serial: self.serial.clone(),
             absent: self.absent.clone(),
-            blocked: Vec::new(),
             lines: self.plan.clone(),
+            ..Drains::default()
         };
         let proofs = [checked.into(), drains.into(), Proof::Lost(self.lost.clone())];
         proofs.into_iter().chain(self.upgrade.clone().map(Proof::from))

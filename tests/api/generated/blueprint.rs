@@ -76,6 +76,12 @@ pub(crate) enum Trait {
     /// A claim on a `hostPath` volume without a node affinity.
     HostPathClaim,
     HostPath,
+    /// It is a database with its data on an emptyDir.
+    EmptyDir,
+    /// It has temporary files on an emptyDir, at a path that is named after its program.
+    Scratch,
+    /// A Job that fails at its first eviction.
+    NoRetry,
     /// It mounts a socket, the logs, and a read-only directory of its node.
     HarmlessMounts,
     Webhook {
@@ -112,6 +118,12 @@ impl Workload {
     /// Returns whether it would start without its data on another node.
     pub(super) fn has_data_on_node(&self) -> bool {
         self.has(Trait::HostPath) || self.has(Trait::HostPathClaim)
+    }
+
+    /// Returns whether a drain could destroy its data, its work or its address.
+    pub(super) fn can_lose(&self) -> bool {
+        let traits = [Trait::EmptyDir, Trait::HostPort, Trait::NoRetry, Trait::Replicated];
+        self.has_data_on_node() || traits.iter().any(|own| self.has(*own))
     }
 
     pub(super) fn is_webhook(&self) -> bool {

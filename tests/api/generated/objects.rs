@@ -93,7 +93,7 @@ impl Workload {
                 template["spec"]["nodeSelector"][MONITORED] = json!("true");
             }
             Controller::Job => {
-                spec = json!({});
+                spec = json!({"backoffLimit": if self.has(Trait::NoRetry) { 0 } else { 6 }});
                 template["spec"]["restartPolicy"] = json!("Never");
             }
             Controller::None => return one_off_pod(self.name, self.name, self.homes[0]),
@@ -136,7 +136,14 @@ impl Workload {
 
         let volumes = self.pod_volumes();
         let mounts = volumes.iter().filter_map(|volume| volume["name"].as_str());
-        container["volumeMounts"] = mounts.map(|name| json!({"name": name, "mountPath": format!("/{name}"), "readOnly": name == "media"})).collect();
+        let path = |name: &str| match name {
+            "database" => "/var/lib/postgresql/data".to_owned(),
+            "scratch" => "/var/lib/app".to_owned(),
+            _ => format!("/{name}"),
+        };
+        container["volumeMounts"] = mounts
+            .map(|name| json!({"name": name, "mountPath": path(name), "readOnly": name == "media"}))
+            .collect();
         spec["volumes"] = json!(volumes);
         spec["containers"] = json!([container]);
         spec
@@ -150,8 +157,11 @@ impl Workload {
                 json!({"name": "data", "persistentVolumeClaim": {"claimName": self.claim(0)}}),
             );
         }
-        if self.has(Trait::Replicated) && volumes.is_empty() {
-            volumes.push(json!({"name": "data", "emptyDir": {}}));
+        if self.has(Trait::EmptyDir) || self.has(Trait::Replicated) && volumes.is_empty() {
+            volumes.push(json!({"name": "database", "emptyDir": {}}));
+        }
+        if self.has(Trait::Scratch) {
+            volumes.push(json!({"name": "scratch", "emptyDir": {}}));
         }
         if self.has(Trait::HostPath) {
             volumes.push(of_host("data", &self.directory()));

@@ -30,8 +30,7 @@ impl Blueprint {
         }
 
         for app in &self.apps {
-            app.objects().iter().for_each(|object| cluster.apply(object));
-            cluster.wait_for_pods(app.name, app.replicas);
+            app.start(&cluster);
         }
         for app in &self.apps {
             app.act_out(self, &cluster);
@@ -68,6 +67,12 @@ impl Blueprint {
 }
 
 impl Workload {
+    /// Creates its objects, and waits for its pods.
+    pub(crate) fn start(&self, cluster: &Cluster) {
+        self.objects().iter().for_each(|object| cluster.apply(object));
+        cluster.wait_for_pods(self.name, self.replicas);
+    }
+
     pub(super) fn has_all_pods(&self, cluster: &Cluster) -> bool {
         cluster.pods(self.name).iter().filter(|pod| pod.is_available()).count() == self.replicas
     }

@@ -3,10 +3,12 @@
 
 mod allowance;
 pub mod budget;
+pub mod consent;
 pub mod effects;
 pub mod eviction;
 pub mod filters;
 pub mod handover;
+pub mod jobs;
 mod next_step;
 mod openings;
 pub mod order;
@@ -20,6 +22,7 @@ pub mod replacement;
 mod state;
 mod stateful_set;
 mod status;
+pub mod stores;
 mod successor;
 mod survivors;
 #[cfg(test)]
@@ -76,6 +79,8 @@ pub struct Options {
     pub timeout: Option<Duration>,
     /// The time limit counts from the last progress.
     pub extends: bool,
+    /// The drain belongs to a rollback, which gives a Job no more than the time limit.
+    pub is_rollback: bool,
     /// Label selector that limits the drain to some pods.
     pub pod_selector: Option<String>,
     /// Delete pods instead of evicting them, which bypasses budgets.
@@ -94,8 +99,14 @@ pub struct Options {
 #[derive(Debug, Default, Serialize)]
 pub struct DrainResult {
     pub evicted: Vec<String>,
+    /// In a plan, the pods that the drain evicts, at once or when their budgets allow it.
+    #[serde(skip)]
+    pub planned: Vec<Pod>,
     /// Pods that still exist, each with the reason.
     pub left: BTreeMap<String, PodStatus>,
+    /// Jobs and workflows, as `NAMESPACE/NAME`, that had not finished at the time limit.
+    #[serde(skip)]
+    pub jobs: BTreeSet<String>,
     /// Pods that cannot be evicted without an additional option, each with the reason.
     pub refused: BTreeMap<String, String>,
     /// Pods that were deleted in violation of their budgets.
@@ -137,7 +148,7 @@ pub enum DrainError {
     Timeout(DrainResult, String),
     /// The policy for a budget is to skip the node.
     Skipped(DrainResult),
-    /// These pods are the last working ones of their workloads, and would not come back.
+    /// These pods are the last working ones of their workloads, and would not come back, or have the only copy of data.
     Kept(DrainResult, Vec<Survivor>),
 }
 
@@ -151,7 +162,8 @@ impl From<ApiError> for DrainError {
 pub async fn plan(api: &Api, node: &str, options: &Options) -> Result<DrainResult, DrainError> {
     let api = &api.clone().with_end(deadline::after(options.timeout.unwrap_or(Duration::MAX)));
     let mut pods = filters::evictable(api, node, options).await?;
-    pods.retain(|pod| !options.order.waits_for(pod));
+    let jobs = jobs::awaited(api, &pods, options).await?;
+    pods.retain(|pod| !options.order.waits_for(pod) && !jobs.contains(&pod.name()));
     let mut budgets = visible_budgets(api).await?;
     let mut plan =
         DrainResult { doomed: doomed(api, &pods, options).await?, ..DrainResult::default() };
@@ -171,7 +183,7 @@ pub async fn plan(api: &Api, node: &str, options: &Options) -> Result<DrainResul
             }
         }
     }
-    Ok(plan)
+    Ok(DrainResult { planned: pods, ..plan })
 }
 
 /// Returns the budgets; none if the account must not see them. The API server enforces them in any case.
@@ -183,14 +195,15 @@ async fn visible_budgets(api: &Api) -> Result<Vec<Budget>, ApiError> {
 
 /// Returns the last pods of workloads that cannot come back; fails unless the user accepts their outage.
 async fn doomed(api: &Api, pods: &[Pod], options: &Options) -> Result<Vec<Survivor>, DrainError> {
-    let handover::Settings { timeout, batch, accepted, .. } = &options.handover;
+    let handover::Settings { timeout, batch, consent, .. } = &options.handover;
     if timeout.is_zero() {
         return Ok(Vec::new());
     }
 
     let survivors = survivors::find(api, pods, batch).await?.into_iter();
 
-    let (doomed, kept): (Vec<_>, Vec<_>) = survivors.partition(|one| accepted.has(&one.workload));
+    let (doomed, kept): (Vec<_>, Vec<_>) =
+        survivors.partition(|one| consent.has(one.finding, &one.workload));
     if kept.is_empty() { Ok(doomed) } else { Err(DrainError::Kept(DrainResult::default(), kept)) }
 }
 
@@ -208,6 +221,8 @@ pub async fn drain(
     let first = api.clone().with_end(patience.deadline());
     let mut pods = filters::evictable(&first, node, options).await?;
     pods.retain(|pod| !(pod.is_finished() && options.order.waits_for(pod)));
+    let jobs = jobs::awaited(&first, &pods, options).await?;
+    let options = &Options { order: Order { jobs, ..options.order.clone() }, ..options.clone() };
     let version = eviction::api_version(&first).await?;
     let budgets = visible_budgets(&first).await?;
     let (refusals, openings) = (Refusals::default(), Openings::default());

@@ -1,6 +1,6 @@
 //! Order in which a drain evicts pods.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::PodStatus;
 use crate::Pod;
@@ -43,6 +43,8 @@ pub struct Order {
     pub wait_for: Vec<PodGroup>,
     /// Whether it also waits for pods without a controller that can finish.
     pub waits_for_one_offs: bool,
+    /// Names of the pods that it also waits for because their Jobs have no retry left. The drain finds them itself.
+    pub jobs: BTreeSet<String>,
     /// Groups that are evicted one after another. Pods in none of them are evicted last.
     pub groups: Vec<PodGroup>,
 }
@@ -52,6 +54,7 @@ pub struct Order {
 enum Turn {
     Finishes,
     OneOff,
+    LastAttempt,
     Evicted(usize),
 }
 
@@ -62,6 +65,9 @@ impl Order {
         }
         if self.waits_for_one_offs && pod.is_one_off() {
             return Turn::OneOff;
+        }
+        if self.jobs.contains(&pod.name()) {
+            return Turn::LastAttempt;
         }
         let group = self.groups.iter().position(|group| group.contains(pod));
         Turn::Evicted(group.unwrap_or(self.groups.len()))
@@ -103,6 +109,7 @@ impl<'a> Queue<'a> {
                 *status = match self.turns.get(&name) {
                     Some(Turn::Finishes) => PodStatus::Finishing,
                     Some(Turn::OneOff) => PodStatus::OneOff,
+                    Some(Turn::LastAttempt) => PodStatus::LastAttempt,
                     _ => PodStatus::Queued,
                 };
             }

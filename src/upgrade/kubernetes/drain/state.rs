@@ -150,6 +150,7 @@ impl<'a> State<'a> {
                 Some(PodStatus::OneOff) => {
                     is_slow |= pod.will_finish();
                 }
+                Some(PodStatus::LastAttempt) => is_slow |= !self.context.options.is_rollback,
                 Some(PodStatus::Terminating)
                     if self.remaining.get(pod).is_some_and(Pod::is_ending) =>
                 {
@@ -173,7 +174,9 @@ impl<'a> State<'a> {
     pub(super) fn result(&self) -> DrainResult {
         let notes = self.context.handovers.notes();
         let evicted = self.pods.iter().filter(|pod| !self.context.options.order.waits_for(pod));
+        let is_awaited = |pod: &&Pod| self.left.get(&pod.name()) == Some(&PodStatus::LastAttempt);
         DrainResult {
+            jobs: self.pods.iter().filter(is_awaited).filter_map(Pod::workload).collect(),
             evicted: evicted.map(Pod::name).filter(|name| !self.left.contains_key(name)).collect(),
             left: self.left.clone(),
             forced: self.forced.clone(),

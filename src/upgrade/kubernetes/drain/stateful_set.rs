@@ -126,6 +126,8 @@ async fn has_room(api: &Api, node: &node::Node, pod: &Pod) -> Result<bool, ApiEr
 /// The decision about the eviction of a member.
 pub(super) enum Verdict {
     Evict,
+    /// No other member stays ready or is on its way, and the drain has caused no promotion.
+    Last,
     /// It waits for a peer, as this status says.
     Wait(String),
     /// It is the last ready member, and its peers have failed to return.
@@ -159,7 +161,7 @@ impl<'a> Member<'a> {
         allowance: Allowance,
     ) -> Result<Verdict, ApiError> {
         if self.set.is_confined && !self.is_left_alone {
-            return Ok(Verdict::Evict);
+            return Ok(Verdict::Last);
         }
         let limit = self.allowance.as_ref().unwrap_or(&allowance).limit();
         let limit = if had_peers || self.is_left_alone { Duration::MAX } else { limit };
@@ -192,7 +194,8 @@ impl<'a> Member<'a> {
 
         let seconds = allowance.limit().as_secs();
         Ok(match failure {
-            _ if !self.is_left_alone || !is_ready || has_ready_peer => Verdict::Evict,
+            _ if !is_ready || has_ready_peer => Verdict::Evict,
+            _ if !self.is_left_alone => Verdict::Last,
             Some(failure) if failure.cause == Cause::Passing => {
                 Verdict::Alone(Failure { cause: Cause::Lasting, ..failure })
             }
@@ -201,7 +204,7 @@ impl<'a> Member<'a> {
                 reason: format!("is not ready after {seconds} seconds (drain_replacement_timeout)"),
                 cause: Cause::Lasting,
             }),
-            None => Verdict::Evict,
+            None => Verdict::Last,
         })
     }
 

@@ -33,6 +33,8 @@ pub enum PodStatus {
     Finishing,
     /// It does so too for a pod without a controller that ends by itself.
     OneOff,
+    /// It does so too for the pod of a Job that has no retry left, and for a step of a workflow.
+    LastAttempt,
     /// It cannot be replaced, and is evicted after those that can.
     Deferred,
 }
@@ -45,6 +47,7 @@ impl fmt::Display for PodStatus {
             Self::Queued => "is evicted after the pods before it (drain_order)",
             Self::Finishing => "has to finish first (drain_wait_for)",
             Self::OneOff => "has no controller that would recreate it, and has to finish first",
+            Self::LastAttempt => "would not be retried after an eviction, and has to finish first",
             Self::Deferred => "is evicted after the pods that can be replaced",
             Self::Blocked(reason)
             | Self::Stuck(reason)

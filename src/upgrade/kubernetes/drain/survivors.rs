@@ -20,6 +20,8 @@ pub struct Survivor {
     pub reason: String,
     /// Whether it can have the only copy of a StatefulSet's latest writes.
     pub has_data: bool,
+    /// Id of the finding that accepts its eviction.
+    pub finding: &'static str,
 }
 
 /// Examines the pods of a node. Those on the nodes of its `batch` are evicted at the same time.
@@ -73,5 +75,6 @@ async fn examine(api: &Api, pods: &[&Pod], batch: &[String]) -> Result<Option<Su
         workload,
         reason: hindrance.reason,
         has_data: false,
+        finding: recreation::FINDING,
     }))
 }

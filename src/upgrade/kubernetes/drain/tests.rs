@@ -114,6 +114,7 @@ fn options(then: BudgetAction, after: u64, timeout: u64) -> Options {
         grace_period: None,
         timeout: Some(Duration::from_secs(timeout)),
         extends: false,
+        is_rollback: false,
         operators: Operators::default().with_known(),
         handover: handover::Settings::default(),
         pod_selector: None,

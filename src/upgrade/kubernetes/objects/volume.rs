@@ -157,7 +157,7 @@ pub(crate) async fn name_for_claim(
 }
 
 /// Reads the volumes of a pod's claims, as far as the account may see them.
-pub(crate) async fn for_pod(api: &Api, pod: &Pod) -> Result<Vec<Volume>, ApiError> {
+pub async fn for_pod(api: &Api, pod: &Pod) -> Result<Vec<Volume>, ApiError> {
     let mut volumes = Vec::new();
     let read = async {
         for claim in pod.claims().collect::<Vec<_>>() {

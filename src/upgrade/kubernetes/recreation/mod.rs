@@ -5,7 +5,6 @@ mod admission;
 mod controller;
 mod references;
 
-use kup_host::module_utils::glob;
 use kup_node::image_probe::Use;
 use serde_json::Value as Json;
 
@@ -101,41 +100,5 @@ pub(crate) async fn refusal_of_daemon(api: &Api, set: &Json) -> Option<Hindrance
     match admission::ask_as(&user, &controller).await {
         Admission::Refused(hindrance) => Some(hindrance),
         Admission::Admitted(_) | Admission::QuotaFull | Admission::Unknown => None,
-    }
-}
-
-/// The workloads whose outage the user accepts.
-#[derive(Clone, Debug, Default)]
-pub struct Accepted(Vec<String>);
-
-impl Accepted {
-    pub fn all() -> Self {
-        Self(vec!["*".to_owned()])
-    }
-
-    /// Reads the findings that the user ignores, each as `ID` or `ID:PATTERN`.
-    pub fn from_ignored(findings: &[String]) -> Self {
-        let parts = findings.iter().map(|text| text.split_once(':').unwrap_or((text, "*")));
-        let own = parts.filter(|(id, _)| id.trim() == FINDING);
-        Self(own.map(|(_, pattern)| pattern.trim().to_owned()).collect())
-    }
-
-    /// Returns whether it has a workload, given as `NAMESPACE/NAME`.
-    pub fn has(&self, workload: &str) -> bool {
-        self.0.iter().any(|pattern| glob::matches(pattern, workload))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn outage_is_accepted_only_by_its_own_finding() {
-        let has = |ignored: &str| Accepted::from_ignored(&[ignored.to_owned()]).has("shop/web");
-
-        assert!(has("pod-cannot-return") && has("pod-cannot-return: shop/*"));
-        assert!(!has("pod-cannot-return:shop/db") && !has("pod-cannot-return:"));
-        assert!(!has("bare-pod:shop/web"));
     }
 }

@@ -2,24 +2,26 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use super::members;
 use super::pods::{needs_option, pods_to_drain};
 use crate::kubernetes::Pod;
+use crate::kubernetes::drain::stores::{self, is_disposable};
 use crate::upgrade::precheck::finding::{Finding, Id, few, first_few};
 use crate::upgrade::precheck::input::{Cluster, World};
-use kup_node::image::Image;
 
-/// Programs that keep data, as the names of their directories and images.
-const STORES: &str = "alertmanager cassandra clickhouse cockroach consul couchdb elasticsearch etcd gitea grafana \
-    influxdb influxdb2 jenkins_home kafka keycloak loki mariadb minio mongo mongodb mysql neo4j nextcloud opensearch \
-    postgres postgresql prometheus rabbitmq registry tempo victoria-metrics vmstorage zookeeper";
-/// Names of directories that tell only that a program's data are in them, if it has any.
-const DATA: &str = "data db pgdata storage wal";
-/// Names of directories whose files a program creates again.
-const DISPOSABLE: &str = "cache conf config dev etc log logs plugins run tmp";
+const FIX: &str = "back up the data, or move it to a persistent volume";
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
-    let lost = lost_data(world, cluster);
-    let mut found: Vec<_> = lost.iter().map(|(workload, loss)| loss.finding(workload)).collect();
+    let workloads = Workloads::new(world, cluster);
+    let mut lost = BTreeMap::new();
+    for pod in evicted_with_empty_dir(world, cluster).filter(|pod| pod.is_long_lived()) {
+        if let Some(workload) = pod.workload()
+            && let Some(finding) = workloads.finding(&workload, pod)
+        {
+            lost.insert(workload, finding);
+        }
+    }
+    let mut found: Vec<_> = lost.values().cloned().collect();
 
     let evicted = evicted_with_empty_dir(world, cluster);
     if world.plan.drain.delete_emptydir_data {
@@ -47,48 +49,82 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     found
 }
 
-/// Data of a workload that exist only in the emptyDir volumes of its pods.
-pub(super) struct Loss<'a> {
-    paths: BTreeSet<&'a str>,
-    /// Number of its pods if it is a StatefulSet, whose members may copy the data from each other; otherwise 0.
-    members: usize,
+/// The facts about all workloads that decide whether the files of one pod matter.
+struct Workloads<'a> {
+    /// Number of members, for each workload with emptyDir volumes whose pods can know each other.
+    members: HashMap<String, usize>,
+    /// Replicated stores of which a drain leaves no member ready.
+    exposed: BTreeMap<String, members::Exposed>,
+    /// Programs that have a claim, each after its namespace.
+    stored: BTreeSet<(&'a str, &'a str)>,
 }
 
-/// Returns the workloads that lose data which are more than a cache, as far as their objects tell.
-pub(super) fn lost_data<'a>(world: &'a World, cluster: &'a Cluster) -> BTreeMap<String, Loss<'a>> {
-    // A program with a claim has its data there, also if only some of its roles have one, as in Elasticsearch.
-    let with_claims = cluster.pods.iter().filter(|pod| pod.claims().next().is_some());
-    let stored: BTreeSet<_> = with_claims.map(program).collect();
-    let mut members: HashMap<String, usize> = HashMap::new();
-    for pod in cluster.pods.iter().filter(|pod| pod.stateful_set().is_some() && pod.has_empty_dir())
-    {
-        *members.entry(pod.workload().unwrap_or_default()).or_default() += 1;
+impl<'a> Workloads<'a> {
+    fn new(world: &World, cluster: &'a Cluster) -> Self {
+        let mut members: HashMap<String, usize> = HashMap::new();
+        for pod in cluster.pods.iter().filter(|pod| pod.has_empty_dir() && is_member(pod)) {
+            if let Some(workload) = pod.workload() {
+                *members.entry(workload).or_default() += 1;
+            }
+        }
+
+        let with_claims = cluster.pods.iter().filter(|pod| pod.claims().next().is_some());
+        Self {
+            members,
+            exposed: members::exposed(world, cluster, is_replicating_member),
+            stored: with_claims.map(program).collect(),
+        }
     }
 
-    let losses = evicted_with_empty_dir(world, cluster).filter_map(|pod| {
-        let workload =
-            pod.workload().filter(|_| pod.is_long_lived() && !stored.contains(&program(pod)))?;
-        let members = members.get(&workload).copied().unwrap_or(0);
-        let mut paths = paths(pod);
-        paths.retain(|path| members > 1 || is_of_store(path, program(pod).1));
-        (!paths.is_empty()).then_some((workload, Loss { paths, members }))
-    });
-    losses.collect()
-}
+    /// Returns an error if the data of a known store are lost, and a warning if the objects do not tell.
+    fn finding(&self, workload: &str, pod: &Pod) -> Option<Finding> {
+        let members = self.members.get(workload).copied().unwrap_or(0);
+        let deleted = |paths: &BTreeSet<&str>| {
+            format!("{} is an emptyDir: the drain deletes the data in it", few(paths))
+        };
+        let loss = |evidence| Finding::loss(Id::PodEmptyDir, workload, evidence).fix_or_accept(FIX);
 
-impl Loss<'_> {
-    fn finding(&self, workload: &str) -> Finding {
-        let paths = few(&self.paths);
-        let evidence = match self.members {
-            0 | 1 => format!("{paths} is an emptyDir: the drain deletes the data in it"),
+        let paths = match stores::in_empty_dir(pod) {
+            Some(data) if !data.is_replicated || members < 2 => {
+                return Some(loss(deleted(&data.paths)));
+            }
+            Some(data) => match self.exposed.get(workload) {
+                Some(exposed) => {
+                    return Some(loss(format!("{}; {}", deleted(&data.paths), exposed.reason())));
+                }
+                None => data.paths,
+            },
+            // An unknown program with a claim has its data there, even if only some of its roles have one.
+            None if self.stored.contains(&program(pod)) => return None,
+            None => {
+                let is_own = |path: &str| path.strip_prefix("/var/lib/") == Some(program(pod).1);
+                let is_replicated = members > 1 && pod.stateful_set().is_some();
+                paths(pod).into_iter().filter(|path| is_replicated || is_own(path)).collect()
+            }
+        };
+
+        let listed = few(&paths);
+        let evidence = match members {
+            0 | 1 => format!("{listed} is an emptyDir, which the drain empties: it may have data"),
             count => format!(
-                "the {count} pods of this StatefulSet have only emptyDir volumes: their data in {paths} survives only \
+                "its {count} pods have only emptyDir volumes: their data in {listed} survives only \
                  if another node can run them, and each new pod copies it before it is ready"
             ),
         };
-        Finding::warning(Id::PodEmptyDir, workload, evidence)
-            .fix("back up the data, or move it to a persistent volume")
+        (!paths.is_empty()).then(|| Finding::warning(Id::PodEmptyDir, workload, evidence).fix(FIX))
     }
+}
+
+/// Returns whether a pod has an identity among those of its workload. The pods of a Deployment do not.
+fn is_member(pod: &Pod) -> bool {
+    let is_built_in = |api_version: &str| !api_version.contains('.');
+    pod.stateful_set().is_some()
+        || pod.metadata.controller().is_some_and(|owner| !is_built_in(&owner.api_version))
+}
+
+/// Returns whether a pod is a member of a store that copies the data on its emptyDir to other members.
+pub(super) fn is_replicating_member(pod: &Pod) -> bool {
+    is_member(pod) && stores::in_empty_dir(pod).is_some_and(|data| data.is_replicated)
 }
 
 fn of_pods(object: &str, pods: Vec<String>) -> Finding {
@@ -106,28 +142,13 @@ fn evicted_with_empty_dir<'a>(
 
 /// Returns the paths of a pod's emptyDir volumes, without those for temporary files and configuration.
 fn paths(pod: &Pod) -> BTreeSet<&str> {
-    pod.empty_dir_paths()
-        .filter(|path| !path.split('/').any(|name| is_among(name, DISPOSABLE)))
-        .collect()
+    pod.empty_dir_mounts().map(|(_, path)| path).filter(|path| !is_disposable(path)).collect()
 }
 
-/// Returns the namespace of a pod, and the last part of the name of its first image.
+/// Returns the namespace of a pod, and the program in its first container.
 fn program(pod: &Pod) -> (&str, &str) {
-    let image = pod.spec.containers.first().map(|container| Image::new(&container.image).name);
-    (&pod.metadata.namespace, image.and_then(|name| name.rsplit('/').next()).unwrap_or_default())
-}
-
-/// Returns whether a program that is known to keep data has them at this path. `/data` alone does not tell.
-fn is_of_store(path: &str, program: &str) -> bool {
-    let mut names = path.rsplit('/').filter(|name| !name.is_empty());
-    let is_for_data = names.clone().next().is_some_and(|name| is_among(name, DATA));
-    names.find(|name| !is_among(name, DATA)).is_some_and(|name| is_among(name, STORES))
-        || is_for_data && is_among(program, STORES)
-        || path.strip_prefix("/var/lib/") == Some(program)
-}
-
-fn is_among(name: &str, names: &str) -> bool {
-    names.split(' ').any(|known| known == name)
+    let image = pod.spec.containers.first().map_or("", |container| &container.image);
+    (&pod.metadata.namespace, stores::program(image))
 }
 
 #[cfg(test)]
@@ -159,13 +180,9 @@ mod tests {
     }
 
     #[test]
-    fn only_the_data_of_stores_get_a_warning() {
+    fn only_the_data_of_known_stores_are_an_error() {
         for (image, path, expected) in [
-            ("grafana/grafana:12", "/var/lib/grafana", Some(Severity::Warning)),
-            ("prometheus:v3", "/prometheus", Some(Severity::Warning)),
-            ("app:1", "/var/lib/postgresql/data/", Some(Severity::Warning)),
-            ("nextcloud:32", "/var/www/html/data", Some(Severity::Warning)),
-            ("mongo:8", "/data/db", Some(Severity::Warning)),
+            ("grafana/grafana:12", "/var/lib/grafana", Some(Severity::Error)),
             ("acme/ledger:1", "/var/lib/ledger", Some(Severity::Warning)),
             ("traefik:v3", "/data", Some(Severity::Info)),
             ("grafana/grafana:12", "/var/lib/grafana-search", Some(Severity::Info)),
@@ -189,6 +206,44 @@ mod tests {
         world.plan.drain.delete_emptydir_data = false;
 
         assert!(check(&world, &cluster)[0].stops());
+    }
+
+    #[test]
+    fn database_is_an_error_next_to_another_one_with_a_claim() {
+        let mut stored = pod("b", "w2");
+        stored["metadata"]["ownerReferences"][0]["name"] = json!("billing");
+        stored["spec"]["containers"] = json!([{"image": "postgres:18"}]);
+        stored["spec"]["volumes"] =
+            json!([{"name": "data", "persistentVolumeClaim": {"claimName": "b"}}]);
+
+        let pods = [with_empty_dir("a", "postgres:18", "/var/lib/postgresql"), stored];
+
+        assert_eq!(severities(&pods), [Severity::Error]);
+    }
+
+    #[test]
+    fn replicas_keep_the_data_only_if_they_copy_it_and_one_stays_ready() {
+        let severity = |kind: &str, path: &str, second_node: &str, nodes: &[&str]| {
+            let pods = [("a", "w1"), ("b", second_node)].map(|(name, node)| {
+                let mut member = with_empty_dir(name, "app:1", path);
+                member["metadata"]["ownerReferences"][0]["kind"] = json!(kind);
+                member["spec"]["nodeName"] = json!(node);
+                typed(&member)
+            });
+            let cluster = Cluster {
+                nodes: nodes.iter().map(|name| node(name, "v1.20.2")).collect(),
+                pods: pods.into(),
+                ..cluster()
+            };
+            check(&world("1.21.2", &[], nodes), &cluster)[0].severity
+        };
+        let (postgres, both) = ("/var/lib/postgresql", &["w1", "w2"]);
+
+        assert_eq!(severity("StatefulSet", postgres, "w2", both), Severity::Warning);
+        assert_eq!(severity("StatefulSet", postgres, "w1", both), Severity::Warning);
+        assert_eq!(severity("StatefulSet", postgres, "w1", &["w1"]), Severity::Error);
+        assert_eq!(severity("StatefulSet", "/prometheus", "w2", both), Severity::Error);
+        assert_eq!(severity("ReplicaSet", postgres, "w2", both), Severity::Error);
     }
 
     #[test]

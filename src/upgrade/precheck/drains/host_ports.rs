@@ -29,10 +29,29 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         );
         let remedy = pinning::for_workload(cluster, pods[0])
             .unwrap_or_else(|| "run it as a DaemonSet, or behind a load balancer".to_owned());
-        let fix = format!("if clients use that address, {remedy}");
-        Finding::warning(Id::HostPortMoves, workload, evidence).fix(fix)
+        if !serves_web(pods[0]) || !is_only_pod(cluster, pods[0]) {
+            let fix = format!("if clients use that address, {remedy}");
+            return Finding::warning(Id::HostPortMoves, workload, evidence).fix(fix);
+        }
+
+        let finding = Finding::loss(Id::HostPortMoves, workload, evidence);
+        let fix = format!("accept the move with {}, or {remedy}", finding.option());
+        finding.fix(fix)
     });
     findings.collect()
+}
+
+/// Returns whether a pod keeps running on port 80 or 443 of its node, to which DNS records often lead.
+pub(super) fn serves_web(pod: &Pod) -> bool {
+    pod.is_long_lived() && pod.host_ports().any(|port| matches!(port, 80 | 443))
+}
+
+/// Returns whether the workload of a pod neither has nor wants another one.
+fn is_only_pod(cluster: &Cluster, pod: &Pod) -> bool {
+    let workload = pod.workload();
+    let running = cluster.pods.iter().filter(|other| serves_web(other) && !other.is_finished());
+    let replicas = cluster.controllers.topmost(pod).and_then(|(_, replicas)| replicas);
+    replicas <= Some(1) && running.filter(|other| other.workload() == workload).count() == 1
 }
 
 /// Returns the ports of a pod that clients may reach by its node's address.
@@ -82,6 +101,26 @@ mod tests {
         assert_eq!(fix("default", &json!({"name": "http-metrics", "hostPort": 9963})), None);
         assert_eq!(fix("default", &json!({"hostPort": 5473})), None);
         assert_eq!(fix("calico-system", &json!({"hostPort": 1883})), None);
+    }
+
+    #[test]
+    fn only_the_single_pod_on_a_web_port_is_an_error() {
+        let stops = |port: u16, pods: &[&str]| {
+            let on_node = |name: &&str| {
+                let mut pod = pod(name, name);
+                pod["spec"]["containers"] = json!([{"ports": [{"hostPort": port}]}]);
+                typed(&pod)
+            };
+            let cluster = Cluster {
+                nodes: ["w1", "w2", "w3"].map(|name| node(name, "v1.20.2")).into(),
+                pods: pods.iter().map(on_node).collect(),
+                ..cluster()
+            };
+            check(&world("1.21.2", &[], &["w1", "w2", "w3"]), &cluster)[0].stops()
+        };
+
+        assert!(stops(80, &["w1"]) && stops(443, &["w1"]));
+        assert!(!stops(443, &["w1", "w2"]) && !stops(1883, &["w1"]));
     }
 
     #[test]

@@ -4,62 +4,85 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::evicted::drained_pods;
 use crate::kubernetes::Pod;
-use crate::kubernetes::health::UPGRADE_LABEL;
+use crate::kubernetes::drain::consent::JOB_ENDED;
+use crate::kubernetes::drain::jobs::{is_attempt, is_ended_by, is_step};
 use crate::kubernetes::objects::{ObjectMeta, Owner};
 use crate::upgrade::precheck::finding::{Finding, Id};
 use crate::upgrade::precheck::input::{Cluster, World};
 
-/// Returns the Jobs and other controllers whose work the drains end, as `NAMESPACE/NAME`, each with one of its pods.
-pub(super) fn ended<'a>(world: &World, cluster: &'a Cluster) -> BTreeMap<String, &'a Pod> {
+/// Returns the Jobs and other controllers whose work an eviction would end, as `NAMESPACE/NAME`, each with one of its pods.
+pub(super) fn unrepeated<'a>(world: &World, cluster: &'a Cluster) -> BTreeMap<String, &'a Pod> {
     if cluster.jobs.is_empty() && !cluster.pods.iter().any(Pod::is_custom_job) {
         return BTreeMap::new();
     }
-    let mut ended = BTreeMap::new();
-    let mut evicted: HashMap<_, (i64, &Pod)> = HashMap::new();
+    let mut found = BTreeMap::new();
+    let mut evicted: HashMap<_, (usize, &Pod)> = HashMap::new();
     for pod in drained_pods(world, cluster) {
-        if let Some(owner) = pod.metadata.controller().filter(|owner| owner.kind == "Job") {
+        if let Some(owner) = pod.metadata.controller().filter(|_| is_attempt(pod)) {
             evicted.entry((&pod.metadata.namespace, &owner.name)).or_insert((0, pod)).0 += 1;
         } else if pod.is_custom_job()
             && world.plan.drain.operators.managing(&pod.metadata.labels).is_none()
         {
-            ended.extend(pod.workload().map(|owner| (owner, pod)));
+            found.extend(pod.workload().map(|owner| (owner, pod)));
         }
     }
 
-    let of_others = cluster.jobs.iter().filter(|job| job.metadata.label(UPGRADE_LABEL).is_none());
-    ended.extend(of_others.filter_map(|job| {
+    found.extend(cluster.jobs.iter().filter_map(|job| {
         let ObjectMeta { namespace, name, .. } = &job.metadata;
         let (count, pod) = evicted.get(&(namespace, name))?;
-        job.fails_after(*count).then(|| (format!("{namespace}/{name}"), *pod))
+        is_ended_by(job, *count).then(|| (format!("{namespace}/{name}"), *pod))
     }));
-    ended
+    found
+}
+
+/// Returns the Jobs and workflows for which the drains wait.
+pub(super) fn awaited(world: &World, cluster: &Cluster) -> Vec<String> {
+    let mut all = unrepeated(world, cluster);
+    all.retain(|job, pod| will_finish(pod) && !world.plan.drain.consent.has(JOB_ENDED, job));
+    all.into_keys().collect()
+}
+
+fn will_finish(pod: &Pod) -> bool {
+    is_attempt(pod) || is_step(pod)
 }
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
-    ended(world, cluster).into_iter().filter_map(|(job, pod)| finding(&job, pod)).collect()
+    let findings =
+        unrepeated(world, cluster).into_iter().filter_map(|(job, pod)| match will_finish(pod) {
+            true => Some(of_last_attempt(world, &job, pod)),
+            false => of_unknown_controller(&job, pod),
+        });
+    findings.collect()
 }
 
-fn finding(job: &str, pod: &Pod) -> Option<Finding> {
-    let Owner { kind, name, .. } = pod.metadata.controller()?;
+fn of_last_attempt(world: &World, job: &str, pod: &Pod) -> Finding {
+    let cause =
+        if is_attempt(pod) { "the Job has no retry left" } else { "its step is not retried" };
     let node = &pod.spec.node_name;
-    let evidence = match kind.as_str() {
-        "Job" => format!(
-            "the Job has no retry left, so the eviction of its pod from {node} ends it for good"
-        ),
-        _ => format!(
-            "the eviction of its pod from {node} ends a step of this {kind}, which is lost unless its controller retries it"
-        ),
-    };
+    if world.plan.drain.consent.has(JOB_ENDED, job) {
+        let evidence = format!("{cause}, so the eviction of its pod from {node} ends it for good");
+        return Finding::loss(Id::JobEnded, job, evidence);
+    }
+
+    let evidence = format!(
+        "{cause}, so the drain of {node} waits until it has finished, up to its time limit"
+    );
+    let finding = Finding::warning(Id::JobEnded, job, evidence);
+    let fix = format!("start when it has finished, or end it with {}", finding.option());
+    finding.fix(fix)
+}
+
+/// Reports a pod that may be a server which never finishes, so the drain does not wait for it.
+fn of_unknown_controller(job: &str, pod: &Pod) -> Option<Finding> {
+    let Owner { kind, name, .. } = pod.metadata.controller()?;
+    let evidence = format!(
+        "the eviction of its pod from {} ends a step of this {kind}, which its controller may not retry",
+        pod.spec.node_name
+    );
 
     // Without a label, the group would have the whole namespace, with pods that never end.
-    let mut labels = pod
-        .metadata
-        .labels
-        .iter()
-        .filter(|(_, value)| *value == name)
-        .map(|(label, _)| label.as_str());
-    let fix = match if kind == "Job" { Some("job-name") } else { labels.next() } {
-        Some(label) => format!(
+    let fix = match pod.metadata.labels.iter().find(|(_, value)| *value == name) {
+        Some((label, _)) => format!(
             "let the drain wait for it with drain_wait_for: [{{namespace: {}, labels: {{{label}: {name}}}}}]",
             pod.metadata.namespace
         ),
@@ -104,6 +127,24 @@ mod tests {
     }
 
     #[test]
+    fn step_of_a_known_workflow_is_awaited_unless_its_end_is_accepted() {
+        let mut step = pod("step", "w1");
+        step["metadata"]["ownerReferences"] = json!([
+            {"apiVersion": "tekton.dev/v1", "kind": "TaskRun", "name": "build", "controller": true}
+        ]);
+        step["spec"]["restartPolicy"] = json!("Never");
+        let nodes = vec![node("w1", "v1.20.2")];
+        let cluster = Cluster { nodes, pods: vec![typed(&step)], ..cluster() };
+        let mut world = world("1.21.2", &[], &["w1"]);
+
+        assert_eq!(awaited(&world, &cluster), ["default/build"]);
+        assert!(!check(&world, &cluster)[0].is_loss);
+
+        world.plan.drain.consent.accept(JOB_ENDED);
+        assert!(awaited(&world, &cluster).is_empty() && check(&world, &cluster)[0].is_loss);
+    }
+
+    #[test]
     fn servers_of_longhorn_are_not_jobs() {
         let warnings = |api_version: &str, kind: &str| {
             let mut server = pod("server", "w1");
@@ -142,7 +183,7 @@ mod tests {
             let mut step = pod("step", "w1");
             step["metadata"]["ownerReferences"][0]["kind"] = json!("Workflow");
             step["metadata"]["labels"] = json!({"workflow": label});
-            finding("default/app-1", &typed(&step)).expect("a finding").fix
+            of_unknown_controller("default/app-1", &typed(&step)).expect("a finding").fix
         };
 
         assert!(fix("app-1").ends_with("[{namespace: default, labels: {workflow: app-1}}]"));

@@ -9,6 +9,7 @@ pub(super) mod evicted;
 mod evictions;
 mod host_ports;
 pub(super) mod jobs;
+mod members;
 mod neighbours;
 mod node_data;
 mod node_managers;
@@ -22,6 +23,7 @@ mod pinning;
 mod pods;
 pub(super) mod pools;
 mod quorums;
+pub(super) mod recheck;
 mod recreation;
 pub(super) mod room;
 mod scheduling;
@@ -67,6 +69,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         patroni::check,
         pods::check,
         empty_dirs::check,
+        members::check,
         pending::check,
         jobs::check,
         host_ports::check,

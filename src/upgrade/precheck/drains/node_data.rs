@@ -152,8 +152,10 @@ impl Directory<'_> {
         let workload = pod.workload()?;
         let (is_certain, effect) = self.judge(answers)?;
 
-        // For several replicas and for Jobs, it is often a cache.
-        let has_data = volume.is_some() || cluster.controllers.topmost(pod)?.1 == Some(1);
+        // For the replicas of a Deployment and for Jobs, it is often a cache.
+        let has_data = volume.is_some()
+            || pod.stateful_set().is_some()
+            || cluster.controllers.topmost(pod)?.1 == Some(1);
         let evidence =
             format!("it writes to {path} on {}, and nothing keeps it there; {effect}", self.node());
         let pin = volume.map_or_else(
@@ -161,20 +163,19 @@ impl Directory<'_> {
             |volume| pinning::for_volume(cluster, pod, volume),
         );
         let pin = pin.unwrap_or_else(|| "move its data to a network volume".to_owned());
-        let fix =
-            format!("accept the move with --ignore {}:{workload}, or {pin}", Id::PodLeavesData);
-        Some(
-            Finding::warning(Id::PodLeavesData, workload, evidence)
-                .error_if(is_certain && has_data)
-                .fix(fix),
-        )
+        let finding = match is_certain && has_data {
+            true => Finding::loss(Id::PodLeavesData, workload, evidence),
+            false => Finding::warning(Id::PodLeavesData, workload, evidence),
+        };
+        let fix = format!("accept the move with {}, or {pin}", finding.option());
+        Some(finding.fix(fix))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::upgrade::precheck::testing::{pod, typed};
+    use crate::upgrade::precheck::testing::{cluster, pod, typed};
 
     #[test]
     fn sockets_logs_and_system_directories_are_not_data() {
@@ -219,6 +220,22 @@ mod tests {
             assert!(is_data(&format!("{top}/mon-a/data"), "/var/lib/ceph/mon/ceph-a"));
         }
         assert!(!is_data("/srv/sockets", "/var/run/app") && is_data("/srv/ci", "/runner"));
+    }
+
+    #[test]
+    fn members_of_a_stateful_set_lose_their_directories_but_replicas_may_not() {
+        let is_loss = |kind: &str| {
+            let mut pod = pod("a", "w1");
+            pod["metadata"]["ownerReferences"][0]["kind"] = kind.into();
+            let pod = typed(&pod);
+            let directory =
+                Directory { pod: &pod, path: "/srv", volume: None, destinations: vec!["w2"] };
+            let storage = [("w1".to_owned(), [("/srv".to_owned(), Storage::Local)].into())].into();
+            let finding = directory.finding(&cluster(), &Answers { storage, is_api_only: false });
+            finding.map(|finding| finding.is_loss && finding.stops())
+        };
+
+        assert_eq!([is_loss("StatefulSet"), is_loss("ReplicaSet")], [Some(true), Some(false)]);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use super::outage_list::{Outage, Outages};
 use super::quorums::{self, Quorum};
 use super::room::Room;
 use super::scheduling::{Places, Scheduler, is_local};
-use super::{empty_dirs, jobs, patroni};
+use super::{jobs, patroni};
 use crate::kubernetes::Pod;
 use crate::kubernetes::drain::replacement::Obstacle;
 
@@ -35,17 +35,14 @@ pub(crate) struct Forecast {
     /// The same sentences, but only one for the Services of a workload that share their fate.
     #[serde(default)]
     pub workload_outages: Vec<String>,
-    /// Workloads that lose their data in an emptyDir.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub lost_data: Vec<String>,
     /// Pods whose replacement is started before their eviction.
     pub replaced: Vec<String>,
     /// Replaced pods that clients outside of the cluster use, and that have no `preStop` hook.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without_hook: Vec<String>,
-    /// Jobs that fail for good when their pods are evicted.
+    /// Jobs and workflows for which the drains wait, because an eviction would end them for good.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub ended_jobs: Vec<String>,
+    pub awaited_jobs: Vec<String>,
 }
 
 impl Forecast {
@@ -62,12 +59,12 @@ impl Forecast {
         (!self.replaced.is_empty()).then_some(text)
     }
 
-    /// Returns a sentence about the Jobs that end, if there are any.
+    /// Returns a sentence about the Jobs for which the drains wait, if there are any.
     pub(crate) fn jobs(&self) -> Option<String> {
-        (!self.ended_jobs.is_empty()).then(|| {
+        (!self.awaited_jobs.is_empty()).then(|| {
             format!(
-                "The drains end these Jobs for good, unless drain_wait_for has their pods: {}",
-                few(&self.ended_jobs)
+                "The drains wait, up to their time limit, for these Jobs, which have no retry left: {}",
+                few(&self.awaited_jobs)
             )
         })
     }
@@ -82,15 +79,8 @@ impl Forecast {
     }
 
     pub(crate) fn lines(&self) -> Vec<String> {
-        let lost = (!self.lost_data.is_empty()).then(|| {
-            format!(
-                "The drains delete the data in the emptyDir volumes of {}",
-                few(&self.lost_data)
-            )
-        });
         self.first_outages(SHOWN)
             .into_iter()
-            .chain(lost)
             .chain(self.jobs())
             .chain(self.replacements())
             .collect()
@@ -208,10 +198,9 @@ pub(crate) fn forecast(world: &World) -> Forecast {
     Forecast {
         outages: [first.clone(), outages.by_service()].concat(),
         workload_outages: [first, outages.by_workload()].concat(),
-        lost_data: empty_dirs::lost_data(world, cluster).into_keys().collect(),
         without_hook: without_hook.map(Pod::name).collect(),
         replaced: replaced.into_iter().collect(),
-        ended_jobs: jobs::ended(world, cluster).into_keys().collect(),
+        awaited_jobs: jobs::awaited(world, cluster),
     }
 }
 

@@ -93,7 +93,11 @@ fn bare_pod(world: &World, pod: &Pod) -> Finding {
         "on node {}, with no controller that would recreate it: {effect}",
         pod.spec.node_name
     );
-    Finding::warning(Id::BarePod, pod.name(), evidence)
+    let finding = match world.plan.drain.force {
+        true => Finding::loss(Id::BarePod, pod.name(), evidence),
+        false => Finding::warning(Id::BarePod, pod.name(), evidence),
+    };
+    finding
         .error_if(stops)
         .may_heal_if(pod.is_one_off())
         .fix(format!("{fix}; drain_force: true evicts all such pods"))

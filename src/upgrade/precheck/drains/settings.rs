@@ -1,6 +1,7 @@
 //! The settings of drains, as far as their checks depend on them.
 
 use crate::kubernetes::Pod;
+use crate::kubernetes::drain::consent::Consent;
 use crate::kubernetes::drain::order::PodGroup;
 use crate::kubernetes::drain::policy::Policies;
 use crate::kubernetes::operators::Operators;
@@ -11,6 +12,8 @@ pub(crate) struct DrainSettings {
     pub force: bool,
     /// Evict pods with data in emptyDir volumes.
     pub delete_emptydir_data: bool,
+    /// Findings that allow an eviction which the drains otherwise avoid.
+    pub consent: Consent,
     /// Policies for budgets that block a drain.
     pub policies: Policies,
     /// Operators of databases and storage.

@@ -63,9 +63,9 @@ pub(crate) fn from_world(world: &World) -> Vec<Step> {
     let mut course = Course::new(world, cluster);
     let pace = Pace::new(world, cluster);
     let scheduler = Scheduler::new(cluster);
-    let ended = jobs::ended(world, cluster);
+    let unrepeated = jobs::unrepeated(world, cluster);
     let moves = |pod: &&Pod| {
-        pod.workload().is_some_and(|workload| !ended.contains_key(&workload))
+        pod.workload().is_some_and(|workload| !unrepeated.contains_key(&workload))
             && !world.plan.drain.waits_for(pod)
             && !pod.belongs_to_node()
     };

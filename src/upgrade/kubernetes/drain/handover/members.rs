@@ -1,11 +1,13 @@
 //! The turn of a pod among the members of its StatefulSet.
 
 use super::{Handover, Handovers, Locks};
-use crate::ApiError;
+use crate::drain::consent::{EMPTY_DIR, LAST_POD};
 use crate::drain::stateful_set::{Member, Verdict};
+use crate::drain::successor::Failure;
 use crate::drain::survivors::Survivor;
-use crate::drain::{PodStatus, quorum};
+use crate::drain::{PodStatus, quorum, stores};
 use crate::service::Service;
+use crate::{ApiError, recreation};
 
 impl Handover<'_> {
     /// Returns whether it is a known primary, and would fail over to a member that is drained too.
@@ -48,6 +50,11 @@ impl Handover<'_> {
                 .await?
             {
                 Verdict::Evict => {}
+                Verdict::Last => {
+                    if let Some(survivor) = self.survivor(workload, None) {
+                        return Ok(Err(survivor));
+                    }
+                }
                 Verdict::Wait(status) => {
                     self.note(Some(PodStatus::Needed(status)));
                     self.pause(locks).await;
@@ -55,14 +62,8 @@ impl Handover<'_> {
                 }
                 Verdict::Alone(mut failure) => {
                     self.excuse_crash(&mut failure).await?;
-                    if failure.is_lasting() && !settings.accepted.has(&workload) {
-                        let reason = format!("the replacement of its peer {}", failure.reason);
-                        return Ok(Err(Survivor {
-                            pod: self.pod.name(),
-                            workload,
-                            reason,
-                            has_data: true,
-                        }));
+                    if let Some(survivor) = self.survivor(workload, Some(&failure)) {
+                        return Ok(Err(survivor));
                     }
                     self.without_peer = Some(failure);
                 }
@@ -72,6 +73,31 @@ impl Handover<'_> {
             }
             return Ok(Ok(locks));
         }
+    }
+
+    /// Returns the reason to keep the last ready member. `failure` is that of a peer which the drain has evicted.
+    fn survivor(&self, workload: String, failure: Option<&Failure>) -> Option<Survivor> {
+        let consent = &self.all.settings.consent;
+        let finding = match failure {
+            Some(_) if consent.has(recreation::FINDING, &workload) => return None,
+            Some(failure) if failure.is_lasting() => recreation::FINDING,
+            _ if stores::in_empty_dir(self.pod).is_some() => EMPTY_DIR,
+            Some(_) if stores::can_have_writes(self.pod) => LAST_POD,
+            _ => return None,
+        };
+
+        let reason = match failure {
+            Some(failure) => format!("the replacement of its peer {}", failure.reason),
+            None => "its data are on an emptyDir, and no other member stays ready".to_owned(),
+        };
+        let is_kept = !consent.has(finding, &workload);
+        is_kept.then(|| Survivor {
+            pod: self.pod.name(),
+            workload,
+            reason,
+            has_data: true,
+            finding,
+        })
     }
 
     /// Returns the status of the pod, if it has to wait for the sake of a majority.

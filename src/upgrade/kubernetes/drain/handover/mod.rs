@@ -13,6 +13,7 @@ use tokio::sync::OwnedMutexGuard;
 use super::PodStatus;
 use super::allowance::Allowance;
 use super::budget::Budget;
+use super::consent::Consent;
 use super::effects::Effects;
 use super::next_step::{self, Seen, Step};
 use super::peers::{self, Peers, Wait};
@@ -23,7 +24,7 @@ use super::successor::{self, Cause, Failure, PAUSE, Replacement};
 use super::survivors::Survivor;
 use super::turns::{Turns, lock};
 use crate::api::unless_hidden;
-use crate::recreation::Accepted;
+use crate::recreation;
 use crate::service::{Service, Services};
 use crate::{Api, ApiError, Pod, Query, placement, volume};
 use kup_host::deadline;
@@ -45,8 +46,8 @@ pub struct Settings {
     pub longest: Option<Duration>,
     /// Whether replacements are started before evictions.
     pub replaces: bool,
-    /// Workloads whose last pod is evicted although it cannot come back.
-    pub accepted: Accepted,
+    /// Findings that allow the eviction of a pod that cannot come back, or that loses data or work.
+    pub consent: Consent,
     /// Nodes that are drained at the same time.
     pub batch: Vec<String>,
     /// Whether an interrupted drain may have evicted pods that are still on their way.
@@ -250,7 +251,8 @@ impl Handover<'_> {
                 }
                 Step::Keep { workload, reason } => {
                     let pod = self.pod.name();
-                    return Ok(Err(Survivor { pod, workload, reason, has_data: false }));
+                    let finding = recreation::FINDING;
+                    return Ok(Err(Survivor { pod, workload, reason, has_data: false, finding }));
                 }
                 Step::Evict(stage) => {
                     if let Some(locks) = self.enter_stage(stage, locks).await {
@@ -284,14 +286,17 @@ impl Handover<'_> {
         }
 
         let budgets = self.budgets();
-        let accepted = &self.all.settings.accepted;
+        let consent = &self.all.settings.consent;
         Ok(Seen {
             peers,
             has_time_for_peer,
             has_budget: !budgets.is_empty(),
             is_required_by_budget: budgets.iter().any(|budget| budget.requires_its_only_pod()),
             replacement: &self.replacement,
-            protected_workload: self.pod.workload().filter(|workload| !accepted.has(workload)),
+            protected_workload: self
+                .pod
+                .workload()
+                .filter(|workload| !consent.has(recreation::FINDING, workload)),
             stays: self.stays(),
             is_confined: self.is_confined(),
         })

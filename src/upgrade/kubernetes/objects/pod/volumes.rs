@@ -88,12 +88,14 @@ impl Pod {
         !self.spec.volumes.empty_dirs.is_empty()
     }
 
-    /// Returns the paths at which its main containers can write to an emptyDir.
-    pub fn empty_dir_paths(&self) -> impl Iterator<Item = &str> {
-        let mounts = self.spec.containers.iter().flat_map(|container| &container.volume_mounts.0);
-        mounts
-            .filter(|mount| self.spec.volumes.empty_dirs.contains(&mount.name))
-            .map(|mount| mount.mount_path.as_str())
+    /// Returns the paths at which its main containers can write to an emptyDir, each after the container's image.
+    pub fn empty_dir_mounts(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.spec.containers.iter().flat_map(|container| {
+            let mounts = container.volume_mounts.0.iter();
+            mounts
+                .filter(|mount| self.spec.volumes.empty_dirs.contains(&mount.name))
+                .map(|mount| (container.image.as_str(), mount.mount_path.as_str()))
+        })
     }
 
     pub fn has_git_repo(&self) -> bool {
