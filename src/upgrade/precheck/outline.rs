@@ -34,9 +34,15 @@ impl Report {
             ignored: ignored.collect(),
             not_restorable: missing.collect(),
             lines: self.plan(),
-            first: self.first_step(),
+            first: self.opening(),
             notes: self.notes(),
         }
+    }
+
+    /// Returns the lines above the table of the nodes, if there are any.
+    fn opening(&self) -> Option<String> {
+        let lines: Vec<_> = self.loss_lines().into_iter().chain(self.first_step()).collect();
+        (!lines.is_empty()).then(|| lines.join("\n"))
     }
 
     /// Returns the step before those of the nodes, if there is one.
@@ -76,6 +82,7 @@ impl Report {
         if let Some(heading) = route::heading(from, &self.route) {
             lines[0] = heading;
         }
+        lines.splice(1..1, self.loss_lines());
         [lines, self.notes()].concat()
     }
 

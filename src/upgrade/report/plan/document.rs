@@ -23,6 +23,7 @@ struct Document<'a> {
     release: &'static str,
     is_blocked: bool,
     verdict: String,
+    losses: Vec<String>,
     /// The summary, as labels and sentences.
     facts: Vec<(&'static str, String)>,
     outages: Vec<String>,
@@ -82,6 +83,7 @@ impl PlanReport<'_> {
             release: env!("CARGO_PKG_VERSION"),
             is_blocked: report.errors > 0,
             verdict: verdict(report),
+            losses: report.loss_lines(),
             facts: self.facts(&rollback),
             outages: outages(report),
             findings: groups(&report.findings),
@@ -119,7 +121,13 @@ impl PlanReport<'_> {
             0 => "None predicted".to_owned(),
             count => format!("{count} predicted"),
         };
+        let losses = match report.losses().count() {
+            _ if report.version.is_none() => "Not known".to_owned(),
+            0 => "None predicted".to_owned(),
+            count => format!("{count} predicted"),
+        };
         vec![
+            ("Losses", losses),
             ("Versions", versions),
             ("Duration", time),
             ("Outages", outages),

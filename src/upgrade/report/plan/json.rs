@@ -13,6 +13,7 @@ impl PlanReport<'_> {
             json!({"run": last.id, "seconds": last.seconds, "out_of_service": nodes.collect::<Json>()})
         });
         json!({
+            "losses": report.losses().collect::<Vec<_>>(),
             "from": report.version,
             "to": report.target,
             "emulates": report.emulates,

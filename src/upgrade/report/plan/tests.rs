@@ -111,6 +111,27 @@ fn documents_answer_the_questions_of_an_approval() {
 }
 
 #[test]
+fn each_format_begins_with_the_same_losses() {
+    let loss = |name| Finding::loss(Id::PodEmptyDir, name, "the drain deletes its data");
+    let accepted = Finding { ignored: true, ..loss("shop/charts") };
+    let mut report = report(1, vec![loss("shop/orders")]);
+    report.add(vec![accepted]);
+    let [markdown, html] = documents(&report);
+
+    let brief = table(&report.milestone(), Extent::Brief, 100);
+    for text in [plan(&report).text(100), brief, report.plan().join("\n"), markdown, html] {
+        let text = text.replace("&#x2f;", "/");
+        let (top, _) = text.split_once("w1").expect("a node");
+        let top = top.split("Versions").next().expect("a part");
+        assert!(top.contains("Loss for shop/orders: the drain deletes its data."), "{text}");
+        assert!(top.contains("Accepted loss for shop/charts: the drain"), "{text}");
+    }
+    let json = plan(&report).json();
+    let (key, losses) = json.as_object().and_then(|all| all.iter().next()).expect("a key");
+    assert_eq!((key.as_str(), losses.as_array().map(Vec::len)), ("losses", Some(2)));
+}
+
+#[test]
 fn documents_without_the_api_claim_nothing() {
     let error = Finding::error(Id::ClusterUnreachable, "cluster", "no answer");
     let report = Report::new(None, "1.34.2".to_owned(), Vec::new(), vec![error], &[]);
