@@ -32,6 +32,7 @@
         serial: "{{ worker_serial }}"
         pools: "{{ worker_pools }}"
         repair: true
+        settle: "{{ precheck_settle if kup_is_confirmed else 0 }}"
       register: drains
       # The rollback works without it.
       failed_when: false
@@ -49,6 +50,15 @@
           cannot roll back: the upgrade and somebody else have changed {{ kup.rollback.conflicts | join('; ') }}
           hint: add --prefer previous or --prefer current
       when: kup.rollback.conflicts | length > 0 and kup_is_confirmed and not (rollback_prefer or kup.is_rolling_back)
+      run_once: true
+
+    # The drains of a rollback do not stop for a loss, so only the prompt or an option accepts one.
+    - name: Check that the drains lose nothing unseen
+      fail:
+        msg: |-
+          cannot roll back without a loss: {{ kup.drains.losses | join('; ') }}
+          hint: to accept that, add {{ kup.drains.consent }}
+      when: kup.drains.losses | length > 0 and kup_is_confirmed
       run_once: true
 
     # restore-members.yml restores the decrypted snapshot.
@@ -72,6 +82,7 @@
           {{ kup.rollback.version if kup.rollback.control_planes else kup.rollback.kubelet_version }}
           {{ ('and then to ' ~ kup.rollback.then | join(', ') ~ ' ') if kup.rollback.then else '' }}
           {{- 'and lose everything written since the snapshot ' if kup.rollback.phases.etcd else '' }}as shown above.
+          {{- ' The drains cause these losses: ' ~ kup.drains.losses | join('; ') ~ '.' if kup.drains.losses else '' }}
       when: kup.rollback.phases.packages
 
     - import_tasks: ../tasks/rollback-trial.yml
