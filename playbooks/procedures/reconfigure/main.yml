@@ -36,6 +36,11 @@
         msg: "{{ kup.reconfiguration.lines + kup.drains.lines }}"
       run_once: true
 
+    - import_tasks: ../../tasks/announce-drains.yml
+      vars:
+        kup_restarts_kubelet: >-
+          {{ inventory_hostname in kup.reconfiguration.nodes and kup.node.reconfiguration.kubelet and not kup.node.reconfiguration.drain }}
+
     - when: kup.reconfiguration.has_changes
       block:
         - name: Try the settings on a copy of the cluster

@@ -30,6 +30,12 @@
         msg: "{{ kup.renewal.lines }}"
       run_once: true
 
+    - import_tasks: ../../tasks/announce-drains.yml
+      vars:
+        kup_restarts_kubelet: >-
+          {{ renew_kubelets and kup.renewal.api
+             and inventory_hostname not in kup.renewal.kubelets + kup.renewal.servers + kup.renewal.empty + kup.renewal.valid_kubelets }}
+
     - name: Check that the certificates are valid
       assert:
         that: kup.renewal.findings | length == 0
