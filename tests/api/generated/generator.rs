@@ -39,6 +39,9 @@ pub(super) fn generate(seed: u64) -> Blueprint {
     if dice.chance(35) {
         apps.extend(dice.database());
     }
+    if dice.chance(40) {
+        apps.push(dice.fragile());
+    }
     Blueprint { nodes, apps, has_ci_pod, damage }.placed()
 }
 
@@ -119,6 +122,24 @@ impl Dice {
         let neighbour =
             Workload::new("web", Controller::Deployment, &[Trait::StartsIn(self.pick(&[1, 2, 3]))]);
         [Workload { ranking: members.ranking.clone(), ..neighbour }, members]
+    }
+
+    /// Returns a workload that a drain can destroy, or one that only looks so.
+    fn fragile(&mut self) -> Workload {
+        let (controller, replicas, own) = self.pick(&[
+            (Controller::Deployment, 1, Trait::EmptyDir),
+            (Controller::Deployment, 2, Trait::EmptyDir),
+            (Controller::StatefulSet, 1, Trait::EmptyDir),
+            (Controller::StatefulSet, 2, Trait::HostPath),
+            (Controller::StatefulSet, 3, Trait::HostPath),
+            (Controller::Job, 1, Trait::NoRetry),
+            (Controller::Deployment, 1, Trait::Scratch),
+            (Controller::StatefulSet, 2, Trait::Scratch),
+        ]);
+        let mut app = Workload { replicas, ..self.workload("yew", controller) };
+        app.traits.push(own);
+        app.traits.extend(self.maybe(if replicas > 1 { 30 } else { 0 }, Trait::Apart));
+        app
     }
 
     fn add_volume(&mut self, app: &mut Workload) {

@@ -69,9 +69,24 @@ fn promoted_member_keeps_its_writes() {
     let blueprint = Blueprint::new(&[neighbour, members]);
     let cluster = blueprint.start();
 
-    let run = runs::maintain(&blueprint, &cluster, None);
+    let run = runs::maintain(&blueprint, &cluster, &[], None);
 
     assert!(run.output.is_success() && !cluster.has_lost_writes(), "{}", run.output);
+}
+
+#[test]
+fn nothing_is_lost_without_the_printed_options() {
+    let members = Workload::new("minio", Controller::StatefulSet, &[Trait::HostPath]);
+    let blueprint = Blueprint::new(&[
+        Workload::new("orders", Controller::Deployment, &[Trait::EmptyDir]),
+        Workload::new("web", Controller::Deployment, &[Trait::Scratch]),
+        Workload::new("export", Controller::Job, &[Trait::NoRetry]),
+        Workload { replicas: 2, ..members },
+    ]);
+
+    let verdict = rules::check(&blueprint).unwrap_or_else(|found| panic!("{}", found.evidence));
+
+    assert_eq!(verdict, Verdict::OnlyKupPlayFinishes);
 }
 
 #[test]

@@ -1,16 +1,17 @@
 //! The rules that kup-play has to keep on each cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::blueprint::{Blueprint, Controller, Trait, Workload};
 use super::runs::{self, Maintenance};
-use crate::cluster::{Cluster, Observations, wait};
+use crate::cluster::{Cluster, Observations, Pod, wait};
 
 /// Findings for which kup-play refuses a cluster although kubectl has got through, each with the reason.
-const REFUSALS: [(&str, &str); 2] = [
-    ("pod-leaves-data", "only other pods keep it from nodes without its data, and those can move"),
-    ("pod-loses-neighbour", "only the scheduler's choice keeps the two pods together"),
-];
+const REFUSALS: [(&str, &str); 1] =
+    [("pod-loses-neighbour", "only the scheduler's choice keeps the two pods together")];
+/// Findings about losses. After such a refusal, the test accepts them with the printed options.
+const LOSSES: [&str; 4] =
+    ["database-last-pod", "host-port-moves", "pod-empty-dir", "pod-leaves-data"];
 /// Seconds by which the summary may differ from the test's watch.
 const TOLERANCE: f64 = 5.0;
 
@@ -26,8 +27,8 @@ pub(super) enum Rule {
     Announced,
     /// The summary agrees with the test's watch.
     Reported,
-    /// No acknowledged write is lost that kubectl keeps.
-    NoLostWrite,
+    /// No data, write, Job or only address is lost unless an option names the app, and none is needed for another app.
+    NoLossWithoutConsent,
     /// After a node has broken, no other is touched.
     OneBrokenNode,
 }
@@ -49,8 +50,8 @@ pub(super) enum Verdict {
     /// The loop was not run.
     KupPlayFinishes,
     NeitherFinishes,
-    /// The database has lost writes, and the loop is stuck or loses data too.
-    BothLoseData,
+    /// The database has lost writes, which the test has accepted.
+    LosesAcceptedWrites,
     RefusedOnPurpose,
 }
 
@@ -58,7 +59,15 @@ pub(super) enum Verdict {
 pub(super) fn check(blueprint: &Blueprint) -> Result<Verdict, Violation> {
     let cluster = blueprint.start();
     let seen = cluster.observe();
-    let run = runs::maintain(blueprint, &cluster, None);
+    let pods = blueprint.apps.iter().flat_map(|app| cluster.pods(app.name));
+    let before: BTreeSet<_> = pods.map(|pod| pod.uid).collect();
+
+    let mut run = runs::maintain(blueprint, &cluster, &[], None);
+    let accepted = losses(blueprint, &run)?;
+    if !accepted.is_empty() {
+        println!("accepting {accepted:?}");
+        run = runs::maintain(blueprint, &cluster, &accepted, None);
+    }
     if !run.output.is_success() {
         drop(cluster);
         return judge_failure(&run, downtime_by_hand(blueprint).is_some());
@@ -66,26 +75,19 @@ pub(super) fn check(blueprint: &Blueprint) -> Result<Verdict, Violation> {
 
     check_end(blueprint, &cluster, &run)?;
     wait::until("the watch", || seen.borrow().down_since.is_empty());
-    if cluster.has_lost_writes() {
-        drop(cluster);
-        run.require(
-            Rule::NoLostWrite,
-            downtime_by_hand(blueprint).is_none(),
-            "the database has lost writes",
-        )?;
-        return Ok(Verdict::BothLoseData);
-    }
     let seen = seen.borrow().clone();
-    run.require(
-        Rule::FinishedIsTrue,
-        has_all_data(blueprint, &seen),
-        "an app has served without its data",
-    )?;
+    for app in blueprint.apps.iter().filter(|app| !accepted.iter().any(|one| names(one, app))) {
+        let is_intact = !has_lost(app, &cluster, &seen, &before) && !run.killed.contains(&app.name);
+        run.require(Rule::NoLossWithoutConsent, is_intact, &format!("{} has a loss", app.name))?;
+    }
+    if cluster.has_lost_writes() {
+        return Ok(Verdict::LosesAcceptedWrites);
+    }
     check_outages(blueprint, &run, &seen)?;
     check_ports(blueprint, &cluster, &run)?;
 
     if blueprint.damage.is_some() {
-        let run = runs::maintain(blueprint, &cluster, blueprint.damage);
+        let run = runs::maintain(blueprint, &cluster, &accepted, blueprint.damage);
         let has_stopped = !run.output.is_success() && run.cordons.last() == run.broken.as_ref();
         run.require(
             Rule::OneBrokenNode,
@@ -105,6 +107,52 @@ pub(super) fn check(blueprint: &Blueprint) -> Result<Verdict, Violation> {
         .map_or(Verdict::OnlyKupPlayFinishes, |kubectl| Verdict::BothFinish { kubectl, kup_play }))
 }
 
+/// Returns the losses for which a run has refused to start, as `ID:OBJECT`.
+fn losses(blueprint: &Blueprint, run: &Maintenance) -> Result<Vec<String>, Violation> {
+    let text = run.output.unwrapped();
+    let Some((_, hint)) = text.split_once("to continue anyway, add ") else {
+        return Ok(Vec::new());
+    };
+    let words: Vec<_> = hint.split(' ').collect();
+    let options =
+        words.chunks_exact(2).take_while(|pair| pair[0] == "--ignore").map(|pair| pair[1]);
+    let losses = options.filter(|finding| LOSSES.iter().any(|id| finding.starts_with(id)));
+    let losses: Vec<_> = losses.map(str::to_owned).collect();
+
+    for loss in &losses {
+        let is_real = blueprint.apps.iter().any(|app| app.can_lose() && names(loss, app));
+        run.require(Rule::NoLossWithoutConsent, is_real, &format!("{loss} is not a loss"))?;
+    }
+    run.require(Rule::NeverHalfway, run.cordons.is_empty(), "the refusal follows a cordon")?;
+    Ok(losses)
+}
+
+fn names(finding: &str, app: &Workload) -> bool {
+    finding.ends_with(&format!(":default/{}", app.name))
+}
+
+/// Returns whether an app has lost data, or its only address. `before` has the UIDs of the pods at the start.
+fn has_lost(
+    app: &Workload,
+    cluster: &Cluster,
+    seen: &Observations,
+    before: &BTreeSet<String>,
+) -> bool {
+    let mut pods = cluster.pods(app.name);
+    pods.retain(Pod::is_available);
+    let is_only_address = app.has(Trait::HostPort) && app.replicas == 1;
+
+    has_left_data(app, seen)
+        || app.has(Trait::EmptyDir) && pods.iter().any(|pod| !before.contains(&pod.uid))
+        || app.has(Trait::Replicated) && cluster.has_lost_writes()
+        || is_only_address && pods.iter().any(|pod| pod.node != app.homes[0])
+}
+
+/// Returns whether an app has served on a node that lacks its directory.
+fn has_left_data(app: &Workload, seen: &Observations) -> bool {
+    app.has_data_on_node() && seen.nodes[app.name].iter().any(|node| !app.homes.contains(&&**node))
+}
+
 /// Returns None if the loop is stuck, or loses data.
 fn downtime_by_hand(blueprint: &Blueprint) -> Option<f64> {
     let cluster = blueprint.start();
@@ -115,12 +163,8 @@ fn downtime_by_hand(blueprint: &Blueprint) -> Option<f64> {
 
     wait::until("the watch", || seen.borrow().down_since.is_empty());
     let seen = seen.borrow();
-    (has_all_data(blueprint, &seen) && !cluster.has_lost_writes())
-        .then(|| seen.downtime.values().sum())
-}
-
-fn has_all_data(blueprint: &Blueprint, seen: &Observations) -> bool {
-    blueprint.apps.iter().all(|app| !app.has_data_on_node() || seen.nodes[app.name].len() == 1)
+    let has_all_data = blueprint.apps.iter().all(|app| !has_left_data(app, &seen));
+    (has_all_data && !cluster.has_lost_writes()).then(|| seen.downtime.values().sum())
 }
 
 fn judge_failure(run: &Maintenance, works_by_hand: bool) -> Result<Verdict, Violation> {
@@ -151,7 +195,7 @@ fn check_end(blueprint: &Blueprint, cluster: &Cluster, run: &Maintenance) -> Res
         "not each node was drained once",
     )?;
     run.require(rule, cluster.cordoned().is_empty(), "a node is still cordoned")?;
-    run.require(rule, !run.has_killed_ci_pod, "the pod of the CI system was evicted")
+    run.require(rule, !run.killed.contains(&"ci"), "the pod of the CI system was evicted")
 }
 
 fn check_outages(

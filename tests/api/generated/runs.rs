@@ -9,7 +9,7 @@ use serde_json::json;
 use super::blueprint::{Blueprint, Damage, Trait};
 use super::objects::{MONITORED, one_off_pod};
 use super::setup::PULL;
-use crate::cluster::{Breakpoint, Cluster, Hold, Kind, wait};
+use crate::cluster::{Breakpoint, Cluster, Hold, Kind, Pod, wait};
 use crate::support::run::Output;
 use crate::support::test::Test;
 
@@ -51,25 +51,32 @@ pub(super) struct Maintenance {
     pub(super) cordons: Vec<String>,
     /// The node that it has broken.
     pub(super) broken: Option<String>,
-    pub(super) has_killed_ci_pod: bool,
+    /// The pods of CI systems and of Jobs without retries that it has evicted.
+    pub(super) killed: Vec<&'static str>,
 }
 
-/// Runs a maintenance of all nodes.
+/// Runs a maintenance of all nodes. `accepted` are the findings that it ignores.
 pub(super) fn maintain(
     blueprint: &Blueprint,
     cluster: &Cluster,
+    accepted: &[String],
     damage: Option<(Damage, usize)>,
 ) -> Maintenance {
     let user = cluster.user();
     let drained = Breakpoint::new(&user);
     let history = cluster.history(Kind::NODE);
-    let ci = CiPod::new(blueprint, cluster);
+    let ci = Work::new(cluster, "ci", blueprint.nodes.last().expect("a node").name);
+    let without_retry = blueprint.apps.iter().filter(|app| app.has(Trait::NoRetry));
+    let jobs: Vec<_> =
+        without_retry.map(|app| Work::new(cluster, app.name, app.homes[0])).collect();
 
-    let mut run = command(blueprint, &user, &drained).start();
+    let command = command(blueprint, &user, &drained);
+    let options = accepted.iter().flat_map(|finding| ["--ignore", finding]);
+    let mut run = options.fold(command, |command, word| command.arg(word)).start();
     let mut broken = None;
     for index in 0.. {
         wait::until("the next node", || {
-            ci.advance();
+            jobs.iter().chain([&ci]).for_each(Work::advance);
             drained.is_reached() || run.status().is_some()
         });
         if !drained.is_reached() {
@@ -91,7 +98,12 @@ pub(super) fn maintain(
         output: run.end(),
         cordons: history.cordons(),
         broken,
-        has_killed_ci_pod: ci.is_killed.get(),
+        killed: jobs
+            .iter()
+            .chain([&ci])
+            .filter(|work| work.is_killed.get())
+            .map(|work| work.app)
+            .collect(),
     }
 }
 
@@ -130,43 +142,45 @@ fn break_node(cluster: &Cluster, damage: Damage) -> String {
     node
 }
 
-/// The pod of a CI system on the last node.
-struct CiPod<'a> {
+/// The pod of a CI system or of a Job, which finishes soon after the cordon of its node.
+struct Work<'a> {
     cluster: &'a Cluster,
+    app: &'static str,
     node: &'static str,
     is_running: Cell<bool>,
     cordoned_at: Cell<Option<Instant>>,
     is_killed: Cell<bool>,
 }
 
-impl<'a> CiPod<'a> {
-    fn new(blueprint: &Blueprint, cluster: &'a Cluster) -> Self {
-        let node = blueprint.nodes.last().expect("a node").name;
+impl<'a> Work<'a> {
+    fn new(cluster: &'a Cluster, app: &'static str, node: &'static str) -> Self {
         Self {
             cluster,
+            app,
             node,
-            is_running: Cell::default(),
+            is_running: Cell::new(cluster.pods(app).iter().any(Pod::is_available)),
             cordoned_at: Cell::default(),
             is_killed: Cell::default(),
         }
     }
 
-    /// Creates the pod, unless a webhook is down.
+    /// Creates a pod without a controller, unless a webhook is down.
     fn start(&self) {
-        self.is_running.set(self.cluster.try_apply(&one_off_pod("ci", "ci", self.node)).is_ok());
+        self.is_running
+            .set(self.cluster.try_apply(&one_off_pod(self.app, self.app, self.node)).is_ok());
     }
 
     fn advance(&self) {
         if !self.is_running.get() {
             return;
         }
-        self.is_killed.set(self.cluster.pods("ci").is_empty());
+        self.is_killed.set(self.cluster.pods(self.app).is_empty());
         match self.cordoned_at.get() {
             None => {
                 self.cordoned_at.set(self.cluster.is_cordoned_by_run(self.node).then(Instant::now));
             }
             Some(time) if time.elapsed() > CI_JOB => {
-                self.cluster.hold("ci", Hold::Finished);
+                self.cluster.hold(self.app, Hold::Finished);
                 self.is_running.set(false);
             }
             Some(_) => {}
