@@ -53,7 +53,7 @@ pub(super) enum State {
     Failed(String),
     /// The pod was stopped, evicted or lost; the run can be resumed.
     Interrupted,
-    /// The run has obeyed `kup-play stop`.
+    /// The run has obeyed `kup-play stop`, or has stopped for the network plugin.
     Stopped,
     /// The pod has found that only root can use the volume, with this reason, and has done nothing.
     NeedsRoot(String),

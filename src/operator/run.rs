@@ -90,7 +90,7 @@ impl Operator {
             if run.stopped {
                 status.set(
                     Phase::Paused,
-                    "stopped by kup-play stop; to continue, set spec.paused to true, and then to false",
+                    "stopped by kup-play stop, or for the network plugin; to continue, set spec.paused to true, and then to false",
                 );
                 return Ok(IDLE);
             }

@@ -131,3 +131,16 @@ fn wait_for_phase(cluster: &Cluster, phase: &str) -> Json {
     let has_phase = |upgrade: &Json| upgrade["status"]["phase"] == phase;
     cluster.wait_for(UPGRADE, "kup-play/own", has_phase)["status"].take()
 }
+
+/// The operator resumes an interrupted run at once, and waits after a stopped one.
+#[test]
+fn run_that_leaves_its_own_node_is_interrupted_and_not_stopped() {
+    let cluster = Cluster::start();
+    let user = cluster.user();
+
+    let maintenance = user.maintenance("- ping:").args("-l w1");
+    maintenance.env("KUP_PLAY_NODE", "w1").code(99).run().assert_message("on another node");
+
+    assert_eq!(user.args("report --format json").run().json()["outcome"]["end"], "interrupted");
+    assert_eq!(cluster.cordoned(), [""; 0]);
+}

@@ -1,7 +1,7 @@
 //! Stops a run at a point where nothing is half done.
 
 use crate::actions::keyboard::Keyboard;
-use crate::actions::{Context, Error, Milestone, hinted, interrupted};
+use crate::actions::{Context, Error, Failure, Milestone, hinted, interrupted};
 use crate::events::Event;
 use crate::journal::Interruption;
 use crate::terminal::is_yes;
@@ -9,11 +9,23 @@ use crate::upgrade::cluster::ClusterContext;
 
 /// Returns the result with which a task stops the run. It can be resumed as after Ctrl-C.
 pub(crate) fn stop(context: &Context, reason: String) -> Error {
+    failure(context, reason).with_milestones([Milestone::Stopped]).into()
+}
+
+/// Returns the result with which a task stops a run whose pod is on the node that it has to drain.
+pub(crate) fn leave_node(context: &Context, node: &str) -> Error {
+    let reason = format!(
+        "kup-play runs on node {node}, which is to be drained: resume the run on another node"
+    );
+    failure(context, reason).with_milestones([Milestone::Stopped, Milestone::LeavesNode]).into()
+}
+
+fn failure(context: &Context, reason: String) -> Failure {
     context.clusters().guard.note(&context.session.events, reason);
     if let Some(activity) = &context.clusters().setup.activity {
         activity.stop();
     }
-    interrupted(Interruption::User).with_milestones([Milestone::Stopped]).into()
+    interrupted(Interruption::User)
 }
 
 /// Stops the run if a person has asked for that with `kup-play stop`. `batch` names the nodes that would be next.

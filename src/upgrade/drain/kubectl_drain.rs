@@ -28,7 +28,7 @@ use crate::kubernetes::{Api, health, node, recreation};
 use crate::template;
 use crate::upgrade::cluster::k8s::drain_arguments::DrainArguments;
 use crate::upgrade::cluster::selectors::Selectors;
-use crate::upgrade::cluster::stop::stop;
+use crate::upgrade::cluster::stop::leave_node;
 use crate::upgrade::cluster::{self, ClusterContext, lock};
 use crate::upgrade::precheck::{self, DrainSettings};
 use kup_host::module_utils::args::{Flag, Number, TextList};
@@ -313,10 +313,7 @@ impl KubectlDrain {
                 .with_output(&Preview { would_evict: &plan.evicted, blocked: &plan.left }));
         }
         if std::env::var(drain::OWN_NODE).is_ok_and(|own| own == name) {
-            let reason = format!(
-                "kup-play runs on node {name}, which is to be drained: resume the run on another node"
-            );
-            return Err(stop(context, reason));
+            return Err(leave_node(context, name));
         }
         let cordoned = cordon(api, name, cluster, context).await?;
         options.handover.is_continued = !cordoned || context.clusters().is_resumed;

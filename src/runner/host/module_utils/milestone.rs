@@ -46,6 +46,8 @@ pub enum Milestone {
     Declined,
     /// The run stops at a point where nothing is half done.
     Stopped,
+    /// It does so only because it runs on a node that is to be drained, and can be resumed at once on another.
+    LeavesNode,
     /// A rollback to this version is planned.
     Rollback {
         version: String,

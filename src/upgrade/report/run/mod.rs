@@ -173,6 +173,9 @@ pub(crate) struct RunReport {
     /// The run has stopped on request.
     #[serde(skip)]
     is_stopped: bool,
+    /// It has done so only to continue on another node.
+    #[serde(skip)]
+    leaves_node: bool,
     /// Host whose API server did not answer at the end of the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     api_down: Option<String>,

@@ -58,7 +58,7 @@ impl RunReport {
             State::Finished if self.emulation().is_some() => End::Soaking,
             State::Finished => End::Complete,
             _ if self.is_declined => End::Declined,
-            State::Interrupted if self.is_stopped => End::Stopped,
+            State::Interrupted if self.is_stopped && !self.leaves_node => End::Stopped,
             State::Failed if self.rolled_back.is_some() && self.is_restored => {
                 End::RolledBack(cause())
             }

@@ -47,6 +47,7 @@ impl Reader {
             Milestone::Original { description } => report.original = Some(description.clone()),
             Milestone::Emulating => report.is_emulating = true,
             Milestone::Stopped => report.is_stopped = true,
+            Milestone::LeavesNode => report.leaves_node = true,
             Milestone::ApiDown => report.api_down = Some(host.to_owned()),
             Milestone::FinalBackup { directory } => report.final_backup = Some(directory.clone()),
             Milestone::Left { hosts, absent } => {

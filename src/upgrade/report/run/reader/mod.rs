@@ -130,7 +130,7 @@ impl Reader {
                 if self.report.is_stopped {
                     self.report.notes.pop();
                 }
-                self.report.is_stopped = false;
+                (self.report.is_stopped, self.report.leaves_node) = (false, false);
                 self.report.api_down = None;
                 self.report.remedy = Remedy::Resume;
                 self.report.outdated = None;
