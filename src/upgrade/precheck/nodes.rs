@@ -1,7 +1,9 @@
 //! Nodes: their health, and differences between the cluster and the inventory.
 
+use super::finding::NAMED;
 use super::finding::{Finding, Id, few};
 use super::input::{Cluster, Host, LeftOut, World};
+use super::losses;
 use crate::actions::Context;
 use crate::kubernetes::{Node, Pod};
 use crate::upgrade::cluster::ClusterContext;
@@ -26,6 +28,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     for node in &cluster.nodes {
         found.extend(node_findings(world, node));
     }
+    offer_to_ignore_unlisted(cluster, &mut found);
     found.extend(cluster.pods.iter().filter_map(|pod| crashing_component(world, pod)));
     if let [only] = plan.control_planes.as_slice() {
         let evidence = "the API is unavailable while its only server restarts";
@@ -35,6 +38,27 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         );
     }
     found
+}
+
+/// Adds the options that accept the workers outside of the inventory. With the same fix, their findings are printed as one.
+fn offer_to_ignore_unlisted(cluster: &Cluster, found: &mut [Finding]) {
+    let is_worker = |name: &str| {
+        cluster.nodes.iter().any(|node| node.name() == name && !node.is_control_plane())
+    };
+    let unlisted: Vec<_> = found
+        .iter_mut()
+        .filter(|finding| {
+            finding.id == Id::NodeNotInInventory && finding.stops() && is_worker(&finding.object)
+        })
+        .collect();
+
+    let options = match unlisted.len() > NAMED {
+        true => format!("--ignore {}", Id::NodeNotInInventory),
+        false => losses::options(unlisted.iter().map(|finding| &**finding)),
+    };
+    for finding in unlisted {
+        finding.fix += &format!("; or leave it at its version with {options}");
+    }
 }
 
 /// Retires the workers that do not answer and are not nodes any more. Returns whether there are any.
@@ -282,6 +306,7 @@ mod tests {
         );
         assert!(found[1].evidence.contains("10.0.0.5 belongs to node ip-10-0-0-5"));
         assert!(found[2].stops() && found[3].stops());
+        assert!(!found[2].fix.contains("--ignore") && found[3].fix.ends_with(&found[3].option()));
     }
 
     #[test]
