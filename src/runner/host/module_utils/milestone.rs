@@ -239,7 +239,7 @@ pub struct Plan {
     /// The plan as the playbooks print it, for reports that print it in their own form.
     #[serde(skip)]
     pub lines: Vec<String>,
-    /// The step before those of the nodes.
+    /// The lines above the table of the nodes: the losses, and a step that comes first.
     #[serde(skip)]
     pub first: Option<String>,
     /// Sentences about Services that will be down, and pods that are replaced before their eviction.
