@@ -51,8 +51,8 @@ pub(super) fn replace_images(object: &mut Json, image: &str) {
     let Some(spec) = object.get_mut("spec").and_then(Json::as_object_mut) else { return };
     match kind.as_str() {
         "StatefulSet" => drop(spec.shift_remove("volumeClaimTemplates")),
-        // Its Jobs would never end, and become more and more.
-        "CronJob" => drop(spec.insert("suspend".to_owned(), json!(true))),
+        // A Job would never end, so a drain could wait for it in vain, and a CronJob would create more and more.
+        "CronJob" | "Job" => drop(spec.insert("suspend".to_owned(), json!(true))),
         _ => {}
     }
 }
@@ -102,6 +102,17 @@ mod tests {
 
         assert!(!pod.to_string().contains("hunter2"), "{pod}");
         assert_eq!(last_applied::previous(&pod).expect("a definition")["apiVersion"], "v1");
+    }
+
+    #[test]
+    fn job_is_suspended() {
+        let spec =
+            json!({"backoffLimit": 0, "template": {"spec": {"containers": [{"name": "a"}]}}});
+        let mut job = json!({"kind": "Job", "spec": spec});
+
+        replace_images(&mut job, "pause:3");
+
+        assert_eq!(job["spec"]["suspend"], json!(true));
     }
 
     #[test]
