@@ -1,4 +1,4 @@
-//! Lock files on the control plane nodes, which protect the cluster while its API is unavailable. A run takes that of each node
+//! Lock files on the control plane nodes, which protect the cluster while its API is unavailable. A run takes the file of each node
 //! that answers, so two runs meet in whatever order their inventories list the nodes.
 
 use std::time::Duration;
@@ -19,7 +19,7 @@ use kup_node::last_changes::LastChanges;
 pub(super) struct LockFiles(Vec<LockFile>);
 
 impl LockFiles {
-    /// Returns the files on the control plane nodes that answer. If none does, returns that of the first, whose error says why.
+    /// Returns the files on the control plane nodes that answer. If none does, returns the first node's, whose error says why.
     pub(super) async fn find(context: &Context, access: &Access) -> Self {
         let Ok(mut planes) = cluster::control_planes_of(context, access.kubeconfig.as_deref())
         else {

@@ -75,7 +75,7 @@ impl Handover<'_> {
         }
     }
 
-    /// Returns the reason to keep the last ready member. `failure` is that of a peer which the drain has evicted.
+    /// Returns the reason to keep the last ready member. `failure` says why an evicted peer has not returned.
     fn survivor(&self, workload: String, failure: Option<&Failure>) -> Option<Survivor> {
         let consent = &self.all.settings.consent;
         let finding = match failure {
