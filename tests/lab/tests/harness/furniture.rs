@@ -83,7 +83,7 @@ fn upgrade(lab: &Lab, user: &Test, version: &str) {
     assert!(upgraded.contains("Try the new version") && !upgraded.contains("trial-skipped"));
     assert_has(
         &upgraded,
-        &["runtime-kept", "inventory_ignore_patterns", "backup in", "prod (cluster.local)"],
+        &["runtime-kept", "backup in", "inventories/prod/.backups/", "prod (cluster.local)"],
     );
     assert_has(
         &user.args("report --format html").run(),
