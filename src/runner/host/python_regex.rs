@@ -234,7 +234,7 @@ mod tests {
         assert!(matches(r"(?<=a)b(?!c)", "ab"));
     }
 
-    /// The expected matches are those of Python's `re.findall`.
+    /// Python's `re.findall` gives the expected matches.
     #[test]
     fn dollar_follows_inline_flags() {
         for (pattern, multi_line, expected) in [

@@ -27,7 +27,7 @@ pub struct Change {
 }
 
 impl LastChanges {
-    /// Combines copies. Some are outdated, such as that of a host that was off, or that in a restored snapshot.
+    /// Combines copies. Some are outdated, for example on a host that was off, or in a restored snapshot.
     pub fn merged(copies: impl IntoIterator<Item = Self>) -> Self {
         let mut changes: Vec<_> = copies.into_iter().flat_map(|copy| copy.0).collect();
         changes.sort_by_key(|(_, change)| change.at);

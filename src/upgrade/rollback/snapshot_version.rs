@@ -1,4 +1,4 @@
-//! Module `snapshot_version`: compares the version that has written a snapshot with that of the control plane.
+//! Module `snapshot_version`: compares the version that has written a snapshot with the control plane's version.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -94,7 +94,7 @@ fn saved_versions(directory: &Path) -> Result<Versions, Error> {
     Ok(Versions::new())
 }
 
-/// Returns the line for the plan, or the refusal. `options` are those of the run.
+/// Returns the line for the plan, or the refusal. `options` are the run's options.
 fn compare(
     saved: &Versions,
     current: &Versions,

@@ -43,7 +43,7 @@ fn controller_name(pod: &Pod) -> Option<String> {
 }
 
 impl Survey {
-    /// Groups the long-lived pods whose controller is not among the workloads, such as those of an operator, by that controller.
+    /// Groups the long-lived pods whose controller is not among the workloads, such as an operator's pods, by that controller.
     pub(super) fn of_other_controllers<'a>(
         &self,
         pods: &'a [Pod],

@@ -161,7 +161,7 @@ fn has_keys(file: &[u8]) -> Option<bool> {
 fn has_requests(mut file: impl Read, applied: u64) -> io::Result<bool> {
     let mut record = Vec::new();
     loop {
-        // Seven bytes have the length of the record, and the eighth has that of its padding.
+        // Seven bytes have the length of the record, and the eighth has the length of its padding.
         let mut frame = [0; 8];
         match file.read_exact(&mut frame) {
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => return Ok(false),

@@ -115,7 +115,7 @@ impl<'a> Workloads<'a> {
     }
 }
 
-/// Returns whether a pod has an identity among those of its workload. The pods of a Deployment do not.
+/// Returns whether a pod has its own identity within its workload. The pods of a Deployment do not.
 fn is_member(pod: &Pod) -> bool {
     let is_built_in = |api_version: &str| !api_version.contains('.');
     pod.stateful_set().is_some()
