@@ -7,4 +7,3 @@
     tolerant: true
     # The trial has a finding for them.
     check_packages: "{{ not kup.only_asks }}"
-  register: rollback

@@ -283,9 +283,8 @@ fn variables(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Map<String, Json> {
     match run.stage {
         Some(Stage::FirstStep) => set("upgrade_step", "soak".into()),
         Some(Stage::Finish) => set("upgrade_step", "finish".into()),
-        Some(Stage::Rollback) => {
-            set("rollback_confirm", "{{ rollback.case != 'C' or rollback_may_restore }}".into())
-        }
+        // A restore of etcd also needs `rollback_may_restore`.
+        Some(Stage::Rollback) => set("rollback_confirm", true.into()),
         _ => None,
     };
     if is_marked(&run.id) {
