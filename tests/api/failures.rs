@@ -1,6 +1,7 @@
 //! After a failure: a second try, an API that is down, and a read that fails.
 
-use serde_json::json;
+use jiff::Timestamp;
+use serde_json::{Value as Json, json};
 
 use crate::cluster::{App, BREAK_APP, Call, Cluster, Kind, Mode};
 use crate::support::versions::{minor, new, number, old};
@@ -15,8 +16,7 @@ fn app_that_an_upgrade_has_broken_fails_later_runs_until_it_is_dealt_with() {
     let failed = hosts.user(&cluster).hook("after_node", &hook).upgrade().code(2).run();
     failed.assert_message("healthy before");
     failed.assert_message("Not complete: all planned nodes run");
-    let mut record = cluster.get(Kind::CONFIG_MAP, RECORD);
-    record["metadata"] = json!({"namespace": "kube-system", "name": "kup-play-damage"});
+    assert!(cluster.get(Kind::CONFIG_MAP, RECORD).is_null());
 
     let colleague = hosts.user(&cluster);
     let verify = colleague.arg("verify");
@@ -38,6 +38,14 @@ fn app_that_an_upgrade_has_broken_fails_later_runs_until_it_is_dealt_with() {
     verify.arg("-e").arg(acceptance).run();
     verify.run();
 
+    // As release 0.4.0 has recorded the objects.
+    let objects = acceptance.trim_start_matches("health_ignore=").split(',').map(|object| {
+        let had_workload = object.contains("/services/");
+        (object.to_owned(), json!({"at": Timestamp::now(), "had_workload": had_workload}))
+    });
+    let record = json!({"apiVersion": "v1", "kind": "ConfigMap",
+        "metadata": {"namespace": "kube-system", "name": "kup-play-damage"},
+        "data": {"objects": Json::Object(objects.collect()).to_string()}});
     let remedies: [&dyn Fn(); 2] =
         [&|| cluster.patch(Kind::DEPLOYMENT, "app", json!({"spec": {"replicas": 0}})), &|| {
             cluster.delete(Kind::DEPLOYMENT, "app");

@@ -45,10 +45,9 @@ pub struct RunRecord {
     /// The current task, or its reason for waiting.
     pub step: String,
     pub backup: Option<String>,
-    /// Release 0.4.0 drops a record with another value here.
     pub end: Option<End>,
     pub ended: Option<String>,
-    /// That release has none.
+    /// Records of release 0.4.0 have none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub result: Option<RunResult>,
 }

@@ -44,9 +44,6 @@ pub struct Baseline {
     /// The record of release 0.4.0.
     #[serde(skip)]
     pub(super) damage: Damage,
-    /// The record that is written for that release.
-    #[serde(skip)]
-    copy: Damage,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -206,7 +203,6 @@ impl Baseline {
             seen_broken: broken.iter().map(|one| one.object.clone()).collect(),
             revisions,
             damage: Damage::default(),
-            copy: Damage::new(broken.iter(), &health),
             health,
         }
     }
@@ -235,12 +231,12 @@ impl Baseline {
 
         let object = self.to_object().map_err(|error| ApiError::Other(error.to_string()))?;
         api.apply(&RECORD, &object, false).await?;
-        self.copy.write(api).await
+        Damage::delete(api).await
     }
 
     pub async fn delete(api: &Api) -> Result<(), ApiError> {
         api.delete(&RECORD, &json!({})).await?;
-        Damage::default().write(api).await
+        Damage::delete(api).await
     }
 
     pub(super) fn from_object(record: &ConfigMap) -> std::io::Result<Self> {

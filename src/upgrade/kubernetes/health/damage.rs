@@ -1,13 +1,12 @@
-//! The record of broken objects that release 0.4.0 has instead of a baseline. It is read, and written as a copy, so that both releases
-//! can work on one cluster.
+//! Reads the record of broken objects that release 0.4.0 has stored instead of a baseline.
 
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::json;
 
-use super::{Health, Pods, Unhealthy};
+use super::{Pods, Unhealthy};
 use crate::data_format;
 use crate::objects::config_map::ConfigMap;
 use crate::{Api, ApiError, ObjectPath};
@@ -15,14 +14,14 @@ use crate::{Api, ApiError, ObjectPath};
 pub(super) const NAME: &str = "kup-play-damage";
 static RECORD: ObjectPath =
     ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kup-play-damage");
-/// Marks a record that only repeats the baseline, and must not outlast it. The mark disappears when 0.4.0 writes the record.
+/// Marks a record of 0.5.0 or 0.6.0, which only repeats their baseline.
 const COPY: &str = "kup-play.dev/copy-of-baseline";
 
 /// The objects, as `NAMESPACE/KIND.GROUP/NAME`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 pub(super) struct Damage(BTreeMap<String, Entry>);
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize)]
 struct Entry {
     /// Time at which it was seen broken.
     at: Timestamp,
@@ -33,18 +32,6 @@ struct Entry {
 }
 
 impl Damage {
-    pub(super) fn new<'a>(broken: impl Iterator<Item = &'a Unhealthy>, before: &Health) -> Self {
-        let entry = |one: &Unhealthy| {
-            let then = before.unhealthy.iter().find(|then| then.object == one.object);
-            Entry {
-                at: Timestamp::now(),
-                ready: then.and_then(|then| then.pods).map(|pods| pods.ready),
-                had_workload: !one.services.is_empty() && !one.workloads.is_empty(),
-            }
-        };
-        Self(broken.map(|one| (one.object.clone(), entry(one))).collect())
-    }
-
     /// Reads what 0.4.0 has recorded.
     pub(super) async fn read(api: &Api) -> Result<Self, ApiError> {
         let record = api.fetch_at::<ConfigMap>(&RECORD).await?;
@@ -61,16 +48,9 @@ impl Damage {
         })
     }
 
-    /// Stores the record as a copy, or deletes it if it is empty.
-    pub(super) async fn write(&self, api: &Api) -> Result<(), ApiError> {
-        if self.is_empty() {
-            return api.delete(&RECORD, &json!({})).await.map(drop);
-        }
-
-        let mut record =
-            data_format::config_map(NAME, &json!({"objects": json!(self).to_string()}));
-        record["metadata"]["annotations"][COPY] = json!("true");
-        api.apply(&RECORD, &record, false).await.map(drop)
+    /// Deletes the record, once the baseline has its objects.
+    pub(super) async fn delete(api: &Api) -> Result<(), ApiError> {
+        api.delete(&RECORD, &json!({})).await.map(drop)
     }
 
     pub(super) fn is_empty(&self) -> bool {
