@@ -38,7 +38,7 @@ pub(crate) mod waves;
 
 use crate::actions::{self, OnController, Registry, spec};
 use crate::engine::Settings;
-use kup_host::module_utils::Spec;
+use kup_host::module_utils::{Declaration, Spec};
 pub(crate) use verify::status::Status;
 
 /// All built-in modules.
@@ -56,6 +56,14 @@ pub fn engine_settings() -> Settings {
         declarations: Some(declarations::get),
         ..Settings::default()
     }
+}
+
+/// Returns whether a module works on clusters, and is not one of Ansible's.
+fn is_own_module(module: &Declaration) -> bool {
+    let mut actions = cluster::ACTIONS.iter().chain(ACTIONS);
+    let is_for_clusters = actions.any(|spec| spec.declaration.name == module.name)
+        || kup_node::HOST_MODULES.find(module.name).is_some();
+    is_for_clusters && module.quirks.connects_with.is_none()
 }
 
 /// The actions of the upgrade. To add an action, add it here.
@@ -94,7 +102,6 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<guard::proxy_sync::ProxySync>(),
     spec::<guard::stop_request::StopRequest>(),
     spec::<path::UpgradePath>(),
-    spec::<path::outdated_nodes::OutdatedNodes>(),
     spec::<plan::action::UpgradePlan>(),
     spec::<precheck::arguments::Precheck>(),
     spec::<precheck::convert::K8sConvert>(),

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use serde_json::{Value as Json, json};
 
 use crate::cluster::{Call, Cluster, Hosts, Kind, Moment};
-use crate::support::released::WITH_SHARED_VARIABLES;
+use crate::support::released::LAST_RELEASE;
 use crate::support::test::{Test, UNREACHABLE};
 use crate::support::versions::{new, number, old};
 
@@ -152,7 +152,7 @@ fn rollback_restores_etcd_only_when_the_user_has_chosen_that() {
     ] {
         user.args(words).code(2).run().assert_message(accepting);
     }
-    let copy = hosts.user(&cluster).with_released_playbooks(WITH_SHARED_VARIABLES);
+    let copy = hosts.user(&cluster).with_released_playbooks(LAST_RELEASE);
     let backups = format!("backup_root={}", user.path("backups").display());
     copy.args("rollback --yes -e").arg(backups).code(2).run().assert_message(accepting);
     assert_eq!(hosts.kubelets(), [new()]);

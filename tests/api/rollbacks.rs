@@ -1,7 +1,7 @@
 //! Rules of rollbacks, on scripted hosts.
 
 use crate::cluster::{App, BREAK_APP, Breakpoint, Call, Cluster, Kind, Mode};
-use crate::support::released::WITHOUT_MARKS;
+use crate::support::released::LAST_RELEASE;
 use crate::support::versions::{minor, new, number, old};
 
 #[test]
@@ -129,17 +129,12 @@ fn rollback_is_resumed_after_a_failed_restart() {
 }
 
 #[test]
-fn released_copy_without_marks_upgrades_and_rolls_back() {
+fn released_copy_upgrades_and_rolls_back() {
     let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
-    let user = hosts.user(&cluster).with_released_playbooks(WITHOUT_MARKS);
+    let user = hosts.user(&cluster).with_released_playbooks(LAST_RELEASE);
 
-    // These playbooks cannot tell kubeadm that the cluster has no add-ons.
-    user.upgrade()
-        .args("--ignore addon-left-alone")
-        .stderr_contains("Using the playbook upgrade.yml in this directory")
-        .run();
-    // That is the order of their tasks.
-    assert_eq!(hosts.take_violations(), ["w1 got a new configuration before its drain"]);
+    user.upgrade().stderr_contains("Using the playbook upgrade.yml in this directory").run();
+    assert_eq!(hosts.take_violations(), [""; 0]);
     hosts.assert_version(new());
 
     user.args("rollback --yes")

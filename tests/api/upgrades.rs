@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::cluster::{App, BREAK_APP, Call, Cluster, Hosts, Kind, number};
 use crate::support::guides;
-use crate::support::released::WITH_SHARED_VARIABLES;
+use crate::support::released::LAST_RELEASE;
 use crate::support::test::Test;
 use crate::support::versions::{minor, new, old};
 
@@ -168,7 +168,7 @@ fn users_variables_do_not_steer_an_upgrade() {
             "- {assert: {that: node_version == '20.11.1'}, register: drained}",
         )
         .file("hooks/before_uncordon.yml", "- {debug: {}, register: node_version}")
-        .file("hooks/after_upgrade.yml", "- debug: {msg: 'after {{ outdated.nodes | join }}'}");
+        .file("hooks/after_upgrade.yml", "- debug: {msg: 'after {{ kup.plan.drained | join }}'}");
 
     let output =
         user.upgrade().args("-v -e rollback=true -e node_steps=none.yml -e precheck=no").run();
@@ -327,7 +327,7 @@ fn released_copy_takes_a_backup_when_the_kubelets_are_ahead() {
             number(new()).clone_into(&mut host.kubelet);
         });
     }
-    let user = hosts.user(&cluster).with_released_playbooks(WITH_SHARED_VARIABLES);
+    let user = hosts.user(&cluster).with_released_playbooks(LAST_RELEASE);
 
     user.upgrade().stderr_contains("Using the playbook upgrade.yml in this directory").run();
 
@@ -340,12 +340,10 @@ fn own_procedure_of_the_guide_runs_next_to_a_copy() {
     let nodes = cluster.history(Kind::NODE);
     let user = cluster.user();
     user.current_dir(user.directory()).args("init").run();
-    // As an earlier version of the guide has it.
     let procedure = r#"
         - hosts: kube_node
           serial: 1
           become: true
-          vars_files: vars/main.yml
           tasks:
             - import_tasks: tasks/baseline.yml
             - import_tasks: tasks/node.yml

@@ -133,7 +133,7 @@ fn copy_needs_no_sudo_on_this_machine_when_the_inventory_asks_for_it() {
         [all:vars]\nansible_become=true\nansible_become_user=nobody\nansible_become_exe=false\n";
     let play = "- hosts: all\n  gather_facts: false\n  become: true\n  tasks:\n    \
         - {command: 'true', delegate_to: localhost, become: false}\n";
-    let test = Test::new().file("hosts", hosts);
+    let test = copy().file("hosts", hosts);
 
     test.file("copy.yml", format!("# kup-play: backup.yml\n{play}"))
         .args("copy.yml -i hosts")
@@ -143,7 +143,7 @@ fn copy_needs_no_sudo_on_this_machine_when_the_inventory_asks_for_it() {
 }
 
 #[test]
-fn copy_without_marks_is_known_by_its_names_and_modules() {
+fn copy_without_marks_is_known_by_its_paths() {
     let test = copy();
     for entry in fs::read_dir(test.directory()).expect("a directory").flatten() {
         let Ok(text) = fs::read_to_string(entry.path()) else { continue };

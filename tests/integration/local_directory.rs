@@ -70,6 +70,7 @@ fn copy_of_the_built_in_playbooks_keeps_the_current_directory() {
     let own = format!("- import_playbook: verify.yml\n{PLAY}    - command: touch own\n");
     let test = Test::new()
         .file("copy/verify.yml", copy)
+        .file("copy/meta/format.yml", "format: 2\n")
         .file("copy/hook.yml", "- {command: touch hook, delegate_to: localhost}\n")
         .file("copy/site.yml", own);
     test.args("copy/site.yml").args(HOSTS).run();

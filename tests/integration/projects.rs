@@ -99,6 +99,7 @@ fn default_directories_are_hidden_only_where_ansible_reads_an_inventory() {
     ] {
         let test = project().file("ansible.cfg", format!("[defaults]\n{config}\n"));
         test.file("site.yml", playbook)
+            .file("meta/format.yml", "format: 2\n")
             .args("site.yml -i")
             .arg(inventory)
             .stdout_contains(expected)

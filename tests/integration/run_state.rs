@@ -1,11 +1,15 @@
 //! The variable `kup`, and the checks of copies that keep a user's variables from steering a run.
 
-use crate::support::released::{WITH_INLINE_ROLLBACK, WITH_SHARED_VARIABLES, WITHOUT_MARKS};
+use crate::support::released::{
+    LAST_RELEASE, WITH_INLINE_ROLLBACK, WITH_SHARED_VARIABLES, WITHOUT_MARKS,
+};
 use crate::support::test::Test;
 
 const HOSTS: &str =
     "[kube_control_plane]\ncp1\n[kube_node]\nw1\n[all:vars]\nansible_connection=local\n";
 const JOBS: &str = "wait_for_objects: [{kind: Job, until: status.succeeded}]\n";
+const COMMANDS: [&str; 5] =
+    ["upgrade --yes --to 1.34", "rollback --yes", "backup", "verify", "maintenance --yes"];
 
 fn copy() -> Test {
     let test = Test::new().file("hosts", HOSTS);
@@ -60,19 +64,13 @@ fn undefined_variable_in_a_copy_is_refused() {
     let test = replace(&copy(), "upgrade-worker.yml", "kup.node.needs_drain", "is_draned");
     check(&test, "upgrade --to 1.34").code(5).stderr_contains("'is_draned' is undefined").run();
     check(&test, "upgrade --to 1.34 -e is_draned=true").run();
-
-    let old = released(WITH_SHARED_VARIABLES);
-    let old = replace(&old, "upgrade-worker.yml", "when: is_drained", "when: is_draned");
-    check(&old, "upgrade --to 1.34").code(5).stderr_contains("did you mean 'is_drained'?").run();
 }
 
 #[test]
 fn released_playbooks_pass_the_checks_without_a_warning() {
-    for commit in [WITH_INLINE_ROLLBACK, WITH_SHARED_VARIABLES, WITHOUT_MARKS] {
+    for commit in [WITH_INLINE_ROLLBACK, LAST_RELEASE] {
         let test = released(commit).file("host_vars/cp1.yml", "drain_timeout: 60\n");
-        for command in
-            ["upgrade --yes --to 1.34", "rollback --yes", "backup", "verify", "maintenance --yes"]
-        {
+        for command in COMMANDS {
             let output = check(&test, command).stderr_contains("Using the playbook").run();
             assert!(!output.contains("WARNING"), "{commit}: {output}");
         }
@@ -81,23 +79,84 @@ fn released_playbooks_pass_the_checks_without_a_warning() {
 
 #[test]
 fn released_files_load_among_the_built_in_ones() {
-    let old = released(WITH_INLINE_ROLLBACK);
-    for directory in ["", "tasks/", "kubeadm/", "rollback/"] {
-        let entries =
-            std::fs::read_dir(old.directory().join(directory)).expect("a directory").flatten();
-        let names =
-            entries.map(|entry| format!("{directory}{}", entry.file_name().to_string_lossy()));
-        let names: Vec<_> = names.filter(|name| name.ends_with(".yml")).collect();
-        let test =
-            Test::new().file("hosts", HOSTS).with_released_files(WITH_INLINE_ROLLBACK, &names);
+    for commit in [WITH_INLINE_ROLLBACK, LAST_RELEASE] {
+        let old = released(commit);
+        for directory in ["", "tasks/", "kubeadm/", "rollback/"] {
+            let entries =
+                std::fs::read_dir(old.directory().join(directory)).expect("a directory").flatten();
+            let names =
+                entries.map(|entry| format!("{directory}{}", entry.file_name().to_string_lossy()));
+            let names: Vec<_> = names.filter(|name| name.ends_with(".yml")).collect();
+            let test = Test::new().file("hosts", HOSTS).with_released_files(commit, &names);
 
-        check(&test, "upgrade --to 1.34").stderr_contains(&format!("Using your {directory}")).run();
+            let upgrade = check(&test, "upgrade --to 1.34");
+            upgrade.stderr_contains(&format!("Using your {directory}")).run();
+        }
     }
 }
 
 #[test]
-fn old_copy_refuses_what_it_would_ignore() {
-    let test = released(WITHOUT_MARKS);
+fn copy_from_before_format_2_is_refused_however_it_is_run() {
+    let without_format = copy();
+    std::fs::remove_file(without_format.path("meta/format.yml")).expect("cannot delete");
+
+    for test in [released(WITH_SHARED_VARIABLES), released(WITHOUT_MARKS), without_format] {
+        let test = test.file("site.yml", "- import_playbook: upgrade.yml\n");
+        for command in COMMANDS.into_iter().chain(["site.yml", "upgrade-worker.yml"]) {
+            let refused = test.args(command).args("-i hosts").code(5).run();
+
+            refused.assert_message("they have no meta/format.yml");
+            refused.assert_message("kup-play init DIR");
+        }
+        assert!(!test.runs().exists(), "a run has begun");
+    }
+}
+
+#[test]
+fn outdated_copy_stops_neither_other_playbooks_nor_a_run_from_elsewhere() {
+    for commit in [WITH_SHARED_VARIABLES, WITHOUT_MARKS] {
+        let test = released(commit).file("mine.yml", "- {hosts: all, tasks: [ping: ]}\n");
+
+        check(&test, "mine.yml").run();
+        Test::new().args("rollback --syntax-check -i").arg(test.path("hosts")).run();
+    }
+}
+
+#[test]
+fn run_of_an_outdated_copy_is_not_resumed() {
+    let test = copy();
+    supervised(&test, "- fail:").code(2).run();
+    std::fs::remove_file(test.path("meta/format.yml")).expect("cannot delete");
+
+    let refused = test.args("resume --yes").code(5).run();
+
+    refused.assert_message("with the version that began it");
+    refused.assert_message("mine.yml");
+}
+
+/// Returns a copy that has lost the steps for the hook `before_uncordon` and for `rollback_prefer`, `rollback_automatically`
+/// and `wait_for_objects`.
+fn copy_without_steps() -> Test {
+    let test = copy();
+    for name in ["upgrade", "rollback", "maintenance"] {
+        let prompt = format!("{{question: '', confirmed: true, variable: {name}_confirm}}");
+        let play = format!(
+            "- hosts: all\n  tasks:\n    - confirm: {prompt}\n    - debug: {{msg: '{{{{ kube_version }}}}'}}\n"
+        );
+        test.file(&format!("{name}.yml"), format!("# kup-play: {name}.yml\n{play}"));
+    }
+    for directory in ["tasks", "procedures", "rollback"] {
+        std::fs::remove_dir_all(test.path(directory)).expect("cannot delete");
+    }
+    for name in ["automatic-rollback", "upgrade-cp", "upgrade-worker", "precheck", "trial"] {
+        test.file(&format!("{name}.yml"), "[]");
+    }
+    test
+}
+
+#[test]
+fn copy_refuses_what_it_would_ignore() {
+    let test = copy_without_steps();
     let refused = |test: &Test, command: &str, text: &str| {
         check(test, command).code(5).stderr_contains(text).stderr_contains("kup-play init").run();
     };
@@ -110,7 +169,7 @@ fn old_copy_refuses_what_it_would_ignore() {
     refused(&test, "rollback --prefer current", "does not use rollback_prefer");
     check(&test, "upgrade --to 1.34 -e rollback_automatically=false").run();
 
-    let hook = released(WITHOUT_MARKS).file("hooks/before_uncordon.yml", "- fail:\n");
+    let hook = copy_without_steps().file("hooks/before_uncordon.yml", "- fail:\n");
     refused(&hook, "maintenance", "has no moment before_uncordon");
 
     let setting = test.file("host_vars/w1.yml", JOBS);
@@ -119,21 +178,8 @@ fn old_copy_refuses_what_it_would_ignore() {
 }
 
 #[test]
-fn old_copy_refuses_variables_that_would_steer_it() {
-    for (commit, code) in [(WITH_SHARED_VARIABLES, 5), (WITHOUT_MARKS, 0)] {
-        for variable in ["node_drain: false", "rollback: true"] {
-            let test = released(commit).file("host_vars/w1.yml", variable);
-
-            let output = check(&test, "upgrade --to 1.34").code(code).run();
-
-            assert_eq!(output.contains("would skip protections"), code == 5, "{output}");
-        }
-    }
-}
-
-#[test]
-fn inventory_does_not_keep_an_old_copy_from_rolling_back() {
-    let test = released(WITHOUT_MARKS).file("host_vars/w1.yml", JOBS);
+fn inventory_does_not_keep_a_copy_from_rolling_back() {
+    let test = copy_without_steps().file("host_vars/w1.yml", JOBS);
 
     check(&test, "rollback").stderr_contains("does not use wait_for_objects").run();
 }

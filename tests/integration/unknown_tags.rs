@@ -1,6 +1,6 @@
 //! Tags that no task of the built-in playbooks, or of a copy of them, has.
 
-use crate::support::released::WITH_SHARED_VARIABLES;
+use crate::support::released::LAST_RELEASE;
 use crate::support::test::{Test, UNREACHABLE, binary};
 
 const UNKNOWN: &str = "no task has this tag";
@@ -53,7 +53,7 @@ fn tags_of_hooks_and_of_their_includes_are_known() {
 
 #[test]
 fn copies_refuse_a_tag_but_not_under_the_name_of_ansible() {
-    let test = Test::new().with_released_playbooks(WITH_SHARED_VARIABLES).file("hosts", hosts());
+    let test = Test::new().with_released_playbooks(LAST_RELEASE).file("hosts", hosts());
     std::os::unix::fs::symlink(binary(), test.path("ansible-playbook")).expect("linked");
     let arguments = "upgrade.yml -i hosts -e kube_version=1.33 --skip-tags bakup";
 

@@ -69,6 +69,7 @@ fn syntax_check_and_copies_of_built_in_playbooks_stay_strict() {
     let test = play(&format!("{{{}, when: false}}", MISTAKES[0]));
     test.args("--syntax-check").code(4).run();
     let test = test.file("site.yml", format!("# kup-play: verify.yml\n{}", test.read("site.yml")));
+    let test = test.file("meta/format.yml", "format: 2\n");
     test.code(4).run();
     test.named("ansible-playbook").code(4).run();
 }

@@ -7,10 +7,12 @@ use flate2::read::GzDecoder;
 
 use super::test::Test;
 
-/// Commits of releases. The playbooks of the last three are in `tests/data/released-playbooks`.
+/// Commits of releases. The playbooks of the last four are in `tests/data/released-playbooks`.
 pub(crate) const WITHOUT_BASELINE: &str = "68b7f110";
 pub(crate) const WITH_RUN_STATE: &str = "8c372a10";
+pub(crate) const LAST_RELEASE: &str = "fd425268";
 pub(crate) const WITH_INLINE_ROLLBACK: &str = "46266cf2";
+/// Its playbooks are from before format 2, like those of the next.
 pub(crate) const WITH_SHARED_VARIABLES: &str = "93e528ce";
 pub(crate) const WITHOUT_MARKS: &str = "991a57b5";
 

@@ -11,6 +11,7 @@ use crate::cli::options::passwords::Passwords;
 use crate::cli::options::playbook::{BreakWhen, Options};
 use crate::cli::options::{extra_vars, is_ansible};
 use crate::engine::{self, Settings};
+use crate::exit_code;
 use crate::journal::Recording;
 use crate::report::{Callback, OutputOptions};
 use crate::settings::{Config, Origin};
@@ -117,7 +118,13 @@ pub(super) fn execute(
         let copy = Copy::read(&options.playbooks, options.overlay.as_ref(), &extra);
         let config =
             if is_procedure(options, copy.as_ref()) { config.for_procedures() } else { config };
-        let files = copy.as_ref().and_then(Copy::current_files);
+        if let Some(copy) = &copy {
+            let fresh = options.resumption.as_ref().map(|run| run.fresh_command.as_str());
+            let checked = copy.check_format(options.overlay.as_ref(), fresh);
+            checked
+                .map_err(|error| engine::LoadError::from(error).with_code(exit_code::OPTIONS))?;
+        }
+        let files = copy.as_ref().map(Copy::current_files);
         if let Some((files, overlay)) = files.as_ref().zip(options.overlay.as_ref()) {
             overlay.paths().for_each(|path| files.add(&path));
         }
@@ -130,10 +137,6 @@ pub(super) fn execute(
         let is_rehearsal = copy.as_ref().is_some_and(Copy::is_rehearsal);
         let supervisor =
             files.map(|files| Arc::new(RunSupervisor::new(files, has_own_packages, is_rehearsal)));
-        if let Some(copy) = copy.as_ref().filter(|_| supervisor.is_none()) {
-            settings.copied_files =
-                copy.files().into_iter().filter(|path| !copy.is_unrelated(path)).collect();
-        }
         settings.supervisor = supervisor.clone().map(|supervisor| supervisor as _);
         let mut prepared = engine::Prepared::load(&options.playbooks, settings, extra)?;
         upgrade::settings::check(&mut prepared, copy.as_ref())?;
@@ -294,10 +297,6 @@ fn settings(
         skip_tags: or(&options.selection.skip_tags, "TAGS_SKIP"),
         force_handlers: options.force_handlers || settings.force_handlers,
         start_at_task: options.start_at_task.clone(),
-        former_task_names: match options.start_at_task {
-            Some(_) => Arc::new(builtin::former_task_names()),
-            None => Arc::default(),
-        },
         step: options.step,
         overlay: options.overlay.clone(),
         working_dir: options.working_dir.clone(),

@@ -19,5 +19,5 @@ pub use load::survey::{Survey, SurveyOptions, SurveyedFile};
 pub use load::tags::Selection;
 pub use load::{LoadError, Prepared};
 pub use play::run::run;
-pub use settings::{FormerNames, Gathering, Settings, UsedSettings};
+pub use settings::{Gathering, Settings, UsedSettings};
 pub use supervisor::{Call, Omission, Supervisor};

@@ -15,9 +15,6 @@ use crate::vars::{Declarations, FactCache};
 /// Names of the settings that playbooks use.
 pub type UsedSettings = BTreeSet<&'static str>;
 
-/// Former names of tasks, by their current names.
-pub type FormerNames = BTreeMap<String, Vec<String>>;
-
 /// Settings of a run, from the command line and the configuration.
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
@@ -39,12 +36,10 @@ pub struct Settings {
     /// Settings of the built-in playbooks that the run uses: they have defaults, and their values are checked.
     /// None for other playbooks.
     pub used_settings: Option<UsedSettings>,
-    /// Keeps the state of the run, if its playbooks are built in or a current copy.
+    /// Keeps the state of the run, if its playbooks are built in or a copy.
     pub supervisor: Option<Arc<dyn Supervisor>>,
     /// Files with the user's own plays in a run that also has built-in ones or copies of them.
     pub unrelated_playbooks: BTreeSet<PathBuf>,
-    /// Files of a copy of the built-in playbooks that is too old to have a supervisor.
-    pub copied_files: BTreeSet<PathBuf>,
     /// The program was called by one of Ansible's names.
     pub is_ansible: bool,
     pub limit: Option<Pattern>,
@@ -83,8 +78,6 @@ pub struct Settings {
     pub strategy: Option<String>,
     /// Name of the first task to run, or a glob that matches it.
     pub start_at_task: Option<String>,
-    /// Former names of tasks by their current names, which `start_at_task` still accepts.
-    pub former_task_names: Arc<FormerNames>,
     /// Ask before each task.
     pub step: bool,
     /// Value of `any_errors_fatal` for plays without it.
@@ -173,8 +166,7 @@ impl Settings {
     /// time limit from the configuration.
     pub(super) fn is_users_task(&self, task: &Task) -> bool {
         let file = task.span.path();
-        let is_ours = self.supervisor_of(file).is_some() || self.copied_files.contains(file);
-        !is_ours || self.unrelated_playbooks.contains(file)
+        self.supervisor_of(file).is_none() || self.unrelated_playbooks.contains(file)
     }
 }
 

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use crate::source::{Error, Node};
-use crate::template::{Layer, Variable, layer_of};
+use crate::template::{Layer, Variable};
 
 /// A setting, or a key within one. The fields are those of Ansible's argument specifications.
 #[derive(Debug, Deserialize)]
@@ -69,17 +69,17 @@ pub struct Section {
     pub options: IndexMap<String, Argument>,
 }
 
-/// All settings, and the defaults of the variables that the playbooks use.
+/// All settings, and their defaults.
 #[derive(Debug, Default)]
 pub struct Declarations {
     pub sections: Vec<Section>,
-    /// Defaults of the settings, and variables that released copies of the playbooks need.
+    /// Defaults of the settings.
     pub defaults: Arc<Layer>,
 }
 
 impl Declarations {
-    /// Reads files with `argument_specs`, and a mapping of further defaults.
-    pub fn new(documents: &[Node], variables: &Node) -> Result<Self, Error> {
+    /// Reads files with `argument_specs`.
+    pub fn new(documents: &[Node]) -> Result<Self, Error> {
         let sections =
             documents.iter().filter_map(|it| it.get("argument_specs")?.as_map()).flatten();
         let mut defaults = Layer::new();
@@ -95,7 +95,6 @@ impl Declarations {
             }
             parsed.push(read);
         }
-        defaults.extend(layer_of(variables));
         Ok(Self { sections: parsed, defaults: Arc::new(defaults) })
     }
 

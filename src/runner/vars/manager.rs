@@ -269,7 +269,6 @@ impl Manager {
         stack.extend(role.iter().flat_map(|role| role.default_layers()));
         stack.extend(layers.roles.iter().rev().flat_map(|role| role.own_defaults()));
         stack.extend(self.declarations.map(|declared| declared.defaults.clone()));
-        stack.extend(self.state().map(StateVariable::aliases));
         stack.retain(|layer| !layer.is_empty());
 
         // Only the state reads them.

@@ -1,9 +1,8 @@
 //! The variable with the state of a run.
 
 use std::fmt::Debug;
-use std::sync::Arc;
 
-use super::{Layer, TaskScope};
+use super::TaskScope;
 use crate::template::Value;
 
 /// Name of the variable. Like a magic variable, it cannot be set.
@@ -13,8 +12,4 @@ pub const STATE: &str = "kup";
 pub trait StateVariable: Debug + Send + Sync {
     /// Returns the value that a task sees.
     fn value(&self, scope: &TaskScope) -> Value;
-
-    /// Returns variables that show parts of the state under other names. They have the lowest
-    /// precedence.
-    fn aliases(&self) -> Arc<Layer>;
 }

@@ -79,7 +79,7 @@ impl Action for BackupCheck {
         let read = tokio::task::spawn_blocking(move || {
             let content = read(&path)?;
             let mut missing = [control_planes, workers].concat();
-            // Copies of earlier playbooks store no present files at all.
+            // A copy of the playbooks can lack the step that stores them.
             let has_files = |host: &String| path.join(host).join(HOST_FILES).exists();
             let needs_files = content.hosts.iter().any(has_files);
             missing.retain(|host| !content.hosts.contains(host) || needs_files && !has_files(host));

@@ -12,7 +12,6 @@ use crate::vars::Declarations;
 
 /// Paths and contents of the files that declare settings, which `build.rs` lists.
 const SPECIFICATIONS: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/settings.rs"));
-const RELEASED: &str = include_str!("../../../playbooks/meta/released.yml");
 
 pub(crate) fn get() -> &'static Declarations {
     // A test proves that the files are valid.
@@ -30,10 +29,7 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
 
 fn parse() -> Result<Declarations, Error> {
     let documents = SPECIFICATIONS.iter().map(|(path, text)| load(path, text));
-    Declarations::new(
-        &documents.collect::<Result<Vec<_>, _>>()?,
-        &load("meta/released.yml", RELEASED)?,
-    )
+    Declarations::new(&documents.collect::<Result<Vec<_>, _>>()?)
 }
 
 fn load(path: &str, text: &str) -> Result<Node, Error> {

@@ -110,9 +110,9 @@ pub(crate) struct KubectlDrain {
     /// Findings that the precheck ignores. A pod that cannot come back, or whose eviction loses data or work for good, is
     /// evicted only if its finding is among them. Default: the variable `precheck_ignore`.
     pub(crate) ignore: Option<TextList>,
-    /// The task belongs to a rollback, which has asked at its start, and evicts such pods. Default: whether the variable `node_procedure` is
-    /// `rollback`.
-    pub(crate) rollback: Option<Flag>,
+    /// The task belongs to a rollback, which has asked at its start, and evicts such pods. Default: false.
+    #[serde(default)]
+    pub(crate) rollback: Flag,
     /// In a resumed run, skip a node whose steps are done and that a person has uncordoned since (the result has `node_skipped:
     /// true`). Default: false.
     #[serde(default)]
@@ -226,7 +226,7 @@ impl KubectlDrain {
             grace_period: Some(self.grace_period.0).filter(|seconds| *seconds >= 0),
             timeout,
             extends: self.extend_timeout.0,
-            is_rollback: false,
+            is_rollback: self.rollback.0,
             operators: self.common.operators.with_known(),
             handover: handover::Settings {
                 timeout: self.replacement_timeout.seconds().min(half.unwrap_or(Duration::MAX)),
@@ -247,25 +247,16 @@ impl KubectlDrain {
         }
     }
 
-    /// Returns whether the drain belongs to a rollback, and the ignored findings. Copies of earlier playbooks have only variables
-    /// for that.
-    fn exceptions(&self, context: &Context) -> (bool, TextList) {
+    fn ignored(&self, context: &Context) -> Result<TextList, Error> {
         let variable =
-            |expression: &str| context.templar.evaluate(expression, None, &context.scope).ok();
-        let is_rollback = self.rollback.map(|flag| flag.0).or_else(|| {
-            variable("node_procedure | default('') == 'rollback'").map(|value| value.is_true())
-        });
-
-        let ignored = self.ignore.clone().or_else(|| {
-            let value = template::to_json(&variable("precheck_ignore | default([])")?).ok()?;
-            serde_json::from_value(value).ok()
-        });
-        (is_rollback == Some(true), ignored.unwrap_or_default())
+            context.templar.evaluate("precheck_ignore | default([])", None, &context.scope)?;
+        let ignored = serde_json::from_value(template::to_json(&variable)?);
+        Ok(self.ignore.clone().or(ignored.ok()).unwrap_or_default())
     }
 
-    fn consent(&self, ignored: &TextList, is_rollback: bool) -> Consent {
+    fn consent(&self, ignored: &TextList) -> Consent {
         let mut consent = Consent::from_ignored(&ignored.0);
-        if is_rollback {
+        if self.rollback.0 {
             for finding in [recreation::FINDING, consent::EMPTY_DIR, consent::LAST_POD] {
                 consent.accept(finding);
             }
@@ -285,8 +276,7 @@ impl KubectlDrain {
     ) -> Result<Outcome, Error> {
         let place = context.clusters().turns.precedence.enter();
         // The steps that are done are never those of a rollback that follows.
-        let is_done = context.clusters().guard.take_steps_done(name)
-            && !self.rollback.is_some_and(|flag| flag.0);
+        let is_done = context.clusters().guard.take_steps_done(name) && !self.rollback.0;
         if is_done && self.skip_accepted.0 && !node::get(api, name).await?.is_cordoned() {
             uncordon(api, name, cluster, context).await?;
             context.clusters().baseline.memory().ignored.insert(health::node_object(name));
@@ -295,9 +285,8 @@ impl KubectlDrain {
 
         let mut options = self.options();
         options.handover.turns = context.clusters().turns.clone();
-        let ignored;
-        (options.is_rollback, ignored) = self.exceptions(context);
-        options.handover.consent = self.consent(&ignored, options.is_rollback);
+        let ignored = self.ignored(context)?;
+        options.handover.consent = self.consent(&ignored);
         let names = context.known_node_names();
         options.handover.batch = names.nodes(&cluster::hosts_in(context, "ansible_play_batch"));
         // Find pods that cannot be evicted before the node is cordoned.

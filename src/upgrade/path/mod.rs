@@ -1,7 +1,6 @@
 //! Module `upgrade_path`: finds the versions on the way to the one that the user wants.
 
 mod choice;
-pub(crate) mod outdated_nodes;
 mod parts;
 
 use schemars::JsonSchema;

@@ -16,7 +16,7 @@ pub(crate) fn installed(runtime: &str) -> Option<Version> {
 }
 
 /// Returns whether a runtime is an older containerd than the wanted one.
-pub(crate) fn is_older(runtime: &str, text: &str) -> bool {
+pub(super) fn is_older(runtime: &str, text: &str) -> bool {
     installed(runtime).zip(wanted(text)).is_some_and(|(installed, wanted)| installed < wanted)
 }
 

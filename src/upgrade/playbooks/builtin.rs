@@ -10,7 +10,6 @@ use std::sync::LazyLock;
 use sha2::{Digest, Sha256};
 
 use super::{copies, variables_file};
-use crate::engine::FormerNames;
 use crate::journal;
 use crate::upgrade::procedures::Procedure;
 use kup_host::module_utils::files::hex;
@@ -39,9 +38,6 @@ pub(crate) fn with_entries(sources: &[(&'static str, &'static str)]) -> Vec<File
     let files = sources.iter().map(|&(path, text)| File { path: path.into(), text: text.into() });
     files.chain(entries).collect()
 }
-
-/// Former names of the playbooks' tasks, by their current names.
-const RENAMED_TASKS: &str = include_str!("../../../playbooks/meta/renamed_tasks.yml");
 
 /// Replaces the name of a built-in playbook by its path, unless a file of that name exists. Returns whether it has.
 pub(crate) fn resolve(path: &mut PathBuf) -> io::Result<bool> {
@@ -85,12 +81,6 @@ pub(crate) fn of_command(name: &str) -> io::Result<(PathBuf, Option<String>)> {
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     // Tasks and variables are in subdirectories.
     FILES.iter().map(|file| &*file.path).filter(|path| !path.contains('/'))
-}
-
-/// Returns the former names of the playbooks' tasks.
-pub(crate) fn former_task_names() -> FormerNames {
-    // A test proves that the file is valid.
-    serde_yaml::from_str(RENAMED_TASKS).unwrap_or_default()
 }
 
 /// Returns whether a path is that of a built-in playbook, of this version or another one.
@@ -175,12 +165,6 @@ mod tests {
         assert!(!["site.yml", "roles", "0.1.0", "my-12ab34cd"].into_iter().any(is_copy));
     }
 
-    /// Returns whether a playbook has a task with this name, which is in quotation marks if it is a template.
-    fn has_task(name: &str) -> bool {
-        let lines = [format!(" name: {name}\n"), format!(" name: \"{name}\"\n")];
-        FILES.iter().any(|file| lines.iter().any(|line| file.text.contains(line)))
-    }
-
     /// Collects the arguments of modules that are nothing but a setting: the module, the argument and the value.
     fn spelt_out(value: &serde_json::Value, found: &mut Vec<(String, String, String)>) {
         let is_setting = |text: &&str| {
@@ -215,26 +199,6 @@ mod tests {
         for (module, argument, given) in found {
             let feed = fed.get(&module).and_then(|arguments| arguments.get(&argument));
             assert!(feed.is_none_or(|feed| *feed == given), "{module}.{argument}: {given}");
-        }
-    }
-
-    #[test]
-    fn renamed_tasks_exist_under_their_current_names() {
-        for (current, former) in former_task_names() {
-            assert!(has_task(&current), "{current}");
-            for name in former {
-                assert!(!has_task(&name), "{name}");
-            }
-        }
-    }
-
-    /// The file has the names of all tasks in the playbooks of each release.
-    #[test]
-    fn released_tasks_exist_under_a_current_name() {
-        let renamed = former_task_names();
-        for name in include_str!("../../../tests/data/released-tasks.txt").lines() {
-            let is_renamed = renamed.values().flatten().any(|former| former == name);
-            assert!(is_renamed || has_task(name), "add the new name of: {name}");
         }
     }
 }

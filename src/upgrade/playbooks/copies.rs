@@ -1,7 +1,6 @@
 //! Recognises the built-in playbooks and copies of them, also edited and renamed ones.
 //!
-//! The first line of a file marks it, and the loader tells which files a playbook has. Copies from version 0.1.0 have
-//! no mark: they use modules that only kup-play has, and have kept names of files and tasks.
+//! The first line of a file marks it, and the loader tells which files a playbook has.
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -10,9 +9,9 @@ use std::sync::{Arc, LazyLock};
 use serde::Deserialize;
 
 use super::builtin::{self, FILES};
-use super::current::{self, CurrentFiles, FORMAT_FILE, absolute};
+use super::current::{self, CurrentFiles, FORMAT_FILE, absolute, has_format};
 use crate::engine::{Survey, SurveyOptions, SurveyedFile, UsedSettings};
-use crate::playbook::Overlay;
+use crate::playbook::{Overlay, Task};
 use crate::source;
 use crate::template::{Layer, normal_path};
 use crate::upgrade::procedures::{REHEARSE, ROLLBACK};
@@ -20,30 +19,9 @@ use crate::upgrade::{MODULES, declarations};
 
 /// Start of the line that marks a file; its path in the built-in playbooks follows.
 pub(super) const MARK: &str = "# kup-play: ";
-/// Modules that only kup-play has, from the released playbooks.
-const OWN_MODULES: [&str; 13] = [
-    "apt_hold",
-    "etcd_snapshot",
-    "etcd_status",
-    "host_state",
-    "image_pull",
-    "k8s_export",
-    "k8s_health",
-    "k8s_restore",
-    "kube_packages",
-    "precheck",
-    "stored_files",
-    "trial",
-    "upgrade_guard",
-];
-/// Number of names of our plays and tasks that are a sign of a copy.
-const SHARED_NAMES: usize = 4;
-
-/// Names of the plays and tasks in the built-in playbooks of all versions.
-static NAMES: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
-    let current = FILES.iter().flat_map(|file| names_in(&file.text)).map(str::to_owned);
-    current.chain(builtin::former_task_names().into_values().flatten()).collect()
-});
+/// Files that only the copies of 0.1.0 and of 0.2.0 have. Those of 0.1.0 have no marks.
+const OUTDATED_FILES: [&str; 2] =
+    ["tasks/upgrade-control-plane-kubelet.yml", "kubeadm/start-pod.yml"];
 
 /// Texts of the built-in files, by their paths.
 static EMBEDDED: LazyLock<HashMap<&Path, &str>> =
@@ -86,67 +64,32 @@ impl Playbook {
     }
 
     /// Returns the words in its code. In current playbooks, they include the settings that feed its modules.
-    fn words(&self, is_current: bool) -> BTreeSet<&str> {
-        self.texts().flat_map(|text| words_in(text, is_current)).collect()
+    fn words(&self) -> BTreeSet<&str> {
+        self.texts().flat_map(|text| words_in(text, true)).collect()
     }
 
     /// Returns the directories of the playbooks that its files are from.
     fn roots(&self) -> BTreeSet<PathBuf> {
-        let marked = self.0.files.iter().filter_map(|SurveyedFile { path, text, .. }| {
-            let depth = Path::new(marks_in(text).next()?).components().count();
-            path.ancestors().nth(depth)
-        });
         let own = self.0.files.first().and_then(|file| file.path.parent());
-        marked.chain(own).map(Path::to_owned).collect()
+        self.0.files.iter().filter_map(root_of).chain(own).map(Path::to_owned).collect()
     }
 
     /// Returns the built-in files that its files are copies of.
     fn originals(&self) -> impl Iterator<Item = &str> {
-        // Files of tasks have some of the names of playbooks.
-        let unmarked = self.0.files.iter().filter(|SurveyedFile { path, text, .. }| {
-            marks_in(text).next().is_none()
-                && !path.parent().is_some_and(|own| own.ends_with("tasks"))
-        });
-        let named =
-            unmarked.filter_map(|file| builtin::names().find(|name| file.path.ends_with(name)));
-        self.marks().chain(named.map(|name| -> &str { name }))
+        self.0.files.iter().flat_map(originals)
     }
 
-    /// Returns the files of the built-in playbooks whose marks it has.
-    fn marks(&self) -> impl Iterator<Item = &str> {
-        self.texts().flat_map(marks_in)
-    }
-
-    fn uses_own_modules(&self) -> bool {
-        let mut keys = self.texts().flat_map(str::lines).filter_map(|line| line.split_once(':'));
-        keys.any(|(key, _)| OWN_MODULES.contains(&key.trim_start_matches([' ', '-'])))
-    }
-
-    /// Returns the number of its plays and tasks that have one of these names.
-    fn count_names(&self, names: &BTreeSet<String>) -> usize {
-        let own: BTreeSet<_> = self.texts().flat_map(names_in).collect();
-        own.into_iter().filter(|name| names.contains(*name)).count()
-    }
-
-    /// Returns whether it has the first play of this built-in playbook, under its current or a former name.
-    fn has_play_of(&self, name: &str) -> bool {
-        let original = Self::built_in([name]);
-        let first = original.texts().flat_map(names_in).next().unwrap_or_default().to_owned();
-        let former = builtin::former_task_names().remove(&first).unwrap_or_default();
-        self.count_names(&former.into_iter().chain([first]).collect()) > 0
-    }
-
-    /// Returns whether it is a built-in playbook, a copy of one, or imports one. Without a mark, that takes two of three
-    /// signs: our modules, one of our files with its play, and several names of our tasks.
+    /// Returns whether it is a built-in playbook, a copy of one, or imports a file of one.
     fn is_copy(&self) -> bool {
-        let has_file = |name: &str| self.0.files.iter().any(|file| file.path.ends_with(name));
-        let has_playbook = || builtin::names().any(|name| has_file(name) && self.has_play_of(name));
-        let has_tasks = || self.count_names(&NAMES) >= SHARED_NAMES;
-        self.marks().next().is_some()
-            || match self.uses_own_modules() {
-                true => has_playbook() || has_tasks(),
-                false => has_playbook() && has_tasks(),
-            }
+        self.originals().next().is_some()
+    }
+
+    /// Returns the directory of a copy from before format 2, if it has a file of one.
+    fn outdated_directory(&self, overlay: Option<&Overlay>) -> Option<PathBuf> {
+        let first = self.0.files.iter().find_map(root_of)?;
+        let is_current = overlay.is_some() || self.roots().iter().any(|root| has_format(root));
+        let outdated = self.0.files.iter().filter_map(root_of).find(|root| is_outdated(root));
+        outdated.or((!is_current).then_some(first)).map(absolute)
     }
 
     /// Returns whether it has the prompt that a setting answers. An optional prompt does not count, because it lets a
@@ -190,18 +133,36 @@ impl Copy {
         playbooks.iter().any(Playbook::is_copy).then_some(Self { playbooks, roots })
     }
 
-    /// Returns its files in the current format; `None` for a copy from an earlier release.
-    pub(crate) fn current_files(&self) -> Option<CurrentFiles> {
+    /// Returns the files that get the settings, and can change the state of the run.
+    pub(crate) fn current_files(&self) -> CurrentFiles {
         CurrentFiles::in_directories(self.roots.iter().cloned())
     }
 
-    /// Refuses a copy that a later version has written.
-    pub(crate) fn check_format(&self) -> Result<(), source::Error> {
-        self.roots.iter().try_for_each(|root| current::check_format(root))
-    }
+    /// Refuses a copy in an earlier or a later format. `fresh_command` repeats the run, if that is resumed.
+    pub(crate) fn check_format(
+        &self,
+        overlay: Option<&Overlay>,
+        fresh_command: Option<&str>,
+    ) -> Result<(), source::Error> {
+        self.roots.iter().try_for_each(|root| current::check_format(root))?;
+        let outdated = self.playbooks.iter().find_map(|own| own.outdated_directory(overlay));
+        let Some(directory) = outdated else { return Ok(()) };
 
-    fn is_current(&self) -> bool {
-        self.roots.iter().any(|root| root.join(FORMAT_FILE).is_file())
+        let new_copy = "write a new copy with 'kup-play init DIR' and repeat your edits there, or \
+                        use the built-in playbooks by running the command in another directory";
+        let help = match fresh_command {
+            None => new_copy.to_owned(),
+            Some(command) => format!(
+                "resume the run with the version that began it, or start afresh, outside of that \
+                 directory: {command}"
+            ),
+        };
+        let text = format!(
+            "cannot run the playbooks in {}: they have no {FORMAT_FILE}, like those of 0.2.0 and \
+             earlier, so they would run without their protections",
+            directory.display()
+        );
+        Err(source::Error::new(text).with_help(help))
     }
 
     /// Returns the text of one of the built-in files, as the run has it.
@@ -226,13 +187,11 @@ impl Copy {
             Some(survey.used_by(&file.path))
         });
 
-        let own = Playbook(Survey { files: files.unwrap_or_default(), ..Survey::default() });
-        own.marks().next().is_none() && !own.uses_own_modules() && own.count_names(&NAMES) <= 1
+        files.iter().flatten().flat_map(originals).next().is_none()
     }
 
     fn words(&self) -> BTreeSet<&str> {
-        let is_current = self.is_current();
-        self.playbooks.iter().flat_map(|playbook| playbook.words(is_current)).collect()
+        self.playbooks.iter().flat_map(Playbook::words).collect()
     }
 
     pub(crate) fn used_settings(&self) -> UsedSettings {
@@ -258,14 +217,13 @@ impl Copy {
 
     /// Compares the playbooks with the built-in ones that they are copies of.
     pub(crate) fn unused(&self) -> Unused {
-        let is_current = self.is_current();
         let own: BTreeSet<_> = self.surveyed_files().map(|file| &*file.text).collect();
         // Loading the originals takes time, and most runs have changed none of them.
-        let is_changed = !is_current || !own.is_subset(&EMBEDDED.values().copied().collect());
+        let is_changed = !own.is_subset(&EMBEDDED.values().copied().collect());
         let originals = self.playbooks.iter().filter(|_| is_changed).flat_map(Playbook::originals);
         let originals = Playbook::built_in(originals);
 
-        let changed = originals.texts().filter(|text| !(is_current && own.contains(text)));
+        let changed = originals.texts().filter(|text| !own.contains(text));
         let mut words: BTreeSet<_> =
             changed.flat_map(|text| words_in(text, true)).map(str::to_owned).collect();
         if !words.is_empty() {
@@ -273,7 +231,7 @@ impl Copy {
                 words.remove(name);
             }
         }
-        Unused { words, roots: self.roots.clone(), is_current }
+        Unused { words, roots: self.roots.clone() }
     }
 }
 
@@ -281,7 +239,6 @@ impl Copy {
 pub(crate) struct Unused {
     words: BTreeSet<String>,
     roots: BTreeSet<PathBuf>,
-    is_current: bool,
 }
 
 impl Unused {
@@ -297,7 +254,7 @@ impl Unused {
     pub(crate) fn is_known_elsewhere(&self, name: &str) -> bool {
         let mut paths =
             self.roots.iter().flat_map(|root| builtin::names().map(|own| root.join(own)));
-        paths.any(|path| Playbook::read(&path).words(self.is_current).contains(proof_of_use(name)))
+        paths.any(|path| Playbook::read(&path).words().contains(proof_of_use(name)))
     }
 }
 
@@ -309,7 +266,7 @@ fn proof_of_use(name: &str) -> &str {
 
 /// Returns the settings that a built-in playbook uses.
 pub(crate) fn built_in_settings(name: &str) -> UsedSettings {
-    settings_among(&Playbook::built_in([name]).words(true))
+    settings_among(&Playbook::built_in([name]).words())
 }
 
 /// Returns the settings that the text of a built-in play uses.
@@ -348,9 +305,38 @@ fn words_in(text: &str, is_current: bool) -> BTreeSet<&str> {
     words
 }
 
-/// Returns whether a task has this name in the built-in playbooks.
-pub(crate) fn is_built_in_name(name: &str) -> bool {
-    NAMES.contains(name) || name.starts_with("{{ kup_")
+/// Returns the built-in files that a file is a copy of: by its marks, or else by its path in a copy.
+fn originals(file: &SurveyedFile) -> impl Iterator<Item = &str> {
+    let mut marks = marks_in(&file.text).peekable();
+    let paths = FILES.iter().map(|own| &*own.path);
+    let by_path = paths.filter(|path| file.path.ends_with(path)).find(|path| {
+        directory_of(&file.path, path).is_some_and(|root| has_format(root) || is_outdated(root))
+    });
+    let by_path = by_path.filter(|_| marks.peek().is_none());
+    marks.chain(by_path)
+}
+
+/// Returns the directory of the playbooks that a file is from.
+fn root_of(file: &SurveyedFile) -> Option<&Path> {
+    directory_of(&file.path, originals(file).next()?)
+}
+
+fn directory_of<'a>(file: &'a Path, original: &str) -> Option<&'a Path> {
+    file.ancestors().nth(Path::new(original).components().count())
+}
+
+fn is_outdated(directory: &Path) -> bool {
+    !has_format(directory) && OUTDATED_FILES.iter().any(|name| directory.join(name).is_file())
+}
+
+/// Returns the tasks of all built-in playbooks.
+pub(super) fn built_in_tasks() -> Vec<Arc<Task>> {
+    Playbook::built_in(builtin::names()).0.tasks
+}
+
+/// Returns whether a text is the unchanged text of a built-in file.
+pub(super) fn is_built_in_text(text: &str) -> bool {
+    FILES.iter().any(|file| file.text == text)
 }
 
 /// Returns whether a text begins with the mark of a built-in file.
@@ -375,21 +361,10 @@ pub(super) fn marks_in(text: &str) -> impl Iterator<Item = &str> {
 /// that answers the question with which the playbook begins; a copy without that question does not count.
 pub(super) fn is_copy_of(path: &Path, name: &str, question: Option<&str>) -> bool {
     let playbook = Playbook::read(path);
-    let is_unmarked_copy =
-        || playbook.is_copy() && (playbook.marks().next().is_none() || playbook.has_play_of(name));
     // A copy with an error must report it, and not be replaced by the built-in playbook.
-    (playbook.marks().any(|mark| mark == name) || is_unmarked_copy())
-        && (playbook.0.is_invalid || question.is_none_or(|question| playbook.has_prompt(question)))
-}
-
-/// Returns the names of the plays and tasks in a file.
-fn names_in(text: &str) -> impl Iterator<Item = &str> {
-    let names =
-        text.lines().filter_map(|line| line.trim_start_matches([' ', '-']).strip_prefix("name: "));
-    // Others are arguments, such as the name of a service.
-    names
-        .map(|name| name.trim().trim_matches('"'))
-        .filter(|name| name.starts_with(char::is_uppercase))
+    let is_refused = playbook.0.is_invalid || playbook.outdated_directory(None).is_some();
+    playbook.originals().any(|original| original == name)
+        && (is_refused || question.is_none_or(|question| playbook.has_prompt(question)))
 }
 
 pub(super) fn normal(path: &Path) -> PathBuf {

@@ -11,9 +11,13 @@ use crate::source::{self, Error};
 use kup_host::format::Format;
 
 /// File that only playbooks in the current format have, from their directory.
-pub(crate) const FORMAT_FILE: &str = "meta/format.yml";
+pub(super) const FORMAT_FILE: &str = "meta/format.yml";
 
 const FORMAT: Format = Format(2);
+
+pub(super) fn has_format(directory: &Path) -> bool {
+    directory.join(FORMAT_FILE).is_file()
+}
 
 /// Refuses playbooks in a directory that a later version has written.
 pub(super) fn check_format(directory: &Path) -> Result<(), Error> {
@@ -36,11 +40,10 @@ pub(crate) struct CurrentFiles {
 }
 
 impl CurrentFiles {
-    /// Returns the files in those of the directories that have current playbooks; `None` if none has.
-    pub(super) fn in_directories(directories: impl IntoIterator<Item = PathBuf>) -> Option<Self> {
-        let roots = directories.into_iter().filter(|root| root.join(FORMAT_FILE).is_file());
-        let roots: BTreeSet<_> = roots.map(|root| absolute(&root)).collect();
-        (!roots.is_empty()).then(|| Self { roots, ..Self::default() })
+    /// Returns the files in those of the directories that have playbooks in this format.
+    pub(super) fn in_directories(directories: impl IntoIterator<Item = PathBuf>) -> Self {
+        let roots = directories.into_iter().filter(|root| has_format(root));
+        Self { roots: roots.map(|root| absolute(&root)).collect(), ..Self::default() }
     }
 
     /// Returns a single file, such as the play of a command.

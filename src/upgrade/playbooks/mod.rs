@@ -1,5 +1,6 @@
 //! The built-in playbooks, and copies of them.
 
+pub(crate) mod built_in_tasks;
 pub(crate) mod builtin;
 pub(crate) mod copies;
 pub(crate) mod current;

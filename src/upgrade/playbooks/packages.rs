@@ -8,7 +8,7 @@ use crate::source::{self, Node};
 use kup_host::module_utils::packages::fetched;
 
 pub(crate) const FILE: &str = "kubeadm/packages.yml";
-/// The file that runs it. In a copy from an earlier release, [`FILE`] can only be another file of the user.
+/// The file that runs it. In a copy from 0.3.0, [`FILE`] can only be another file of the user.
 pub(crate) const STEPS: &str = "tasks/package-step.yml";
 
 /// Keeps all modules away from the package manager if this text of the file has tasks of the user's own. Returns whether it has.

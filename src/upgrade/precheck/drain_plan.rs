@@ -52,8 +52,9 @@ pub(crate) struct DrainPlan {
     /// because something could be lost. Default: false.
     #[serde(default)]
     optional: Flag,
-    /// Pods without a controller are evicted, as in kubectl_drain. Default: the variable `drain_force`.
-    force: Option<Flag>,
+    /// Pods without a controller are evicted, as in kubectl_drain. Default: false.
+    #[serde(default)]
+    force: Flag,
     /// Pods with emptyDir volumes are evicted, as in kubectl_drain. Default: true.
     #[serde(default = "Flag::yes")]
     delete_emptydir_data: Flag,
@@ -187,18 +188,8 @@ impl DrainPlan {
             .then(|| format!("the workers are drained in these batches: {}", batches.join("; ")))
     }
 
-    fn settings(&self, context: &Context) -> DrainSettings {
-        // Copies of earlier playbooks pass only the variable.
-        let force = self.force.map_or_else(
-            || {
-                context
-                    .templar
-                    .evaluate("drain_force | default(false) | bool", None, &context.scope)
-                    .is_ok_and(|value| value.is_true())
-            },
-            |flag| flag.0,
-        );
-        self.planning.settings(&self.drain, force, self.delete_emptydir_data.0)
+    fn settings(&self) -> DrainSettings {
+        self.planning.settings(&self.drain, self.force.0, self.delete_emptydir_data.0)
     }
 
     async fn examine(
@@ -220,7 +211,7 @@ impl DrainPlan {
         let mut plan = Plan {
             control_planes,
             workers,
-            drain: self.settings(context),
+            drain: self.settings(),
             drained: Some(names.nodes(&self.nodes.0)),
             pools: pools::resolve(context, &names, &self.planning.pools)?,
             canary: self.planning.canary.as_ref().map(|canary| names.node(&canary.0).to_owned()),

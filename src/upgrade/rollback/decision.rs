@@ -3,21 +3,14 @@
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, json};
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat, output,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
 };
-use crate::upgrade::cluster::Roles;
-use crate::upgrade::plan::usual_roles;
 use kup_host::module_utils::args::{Flag, Number};
 use kup_host::module_utils::{SchemaOf, schema_of};
 
-/// Variable with the reasons for a rollback.
-const REASONS: &str = "rollback_reasons";
-
-/// Decides whether an upgrade is rolled back. Sets
-/// `rollback_reasons`, which is empty if it is not, and `failed_steps` with all failures.
+/// Decides whether an upgrade is rolled back.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct RollbackDecision {
@@ -29,9 +22,9 @@ pub(crate) struct RollbackDecision {
     conditions: Conditions,
     /// Start of the time limit, in seconds since 1970. Default: there is no limit.
     began: Option<Number>,
-    /// The failures so far and an earlier decision, as `kup.decision` has them. Default: those in the variables
-    /// `upgrade_failed`, `verify_failed` and `rollback_reasons` of the hosts.
-    earlier: Option<Decision>,
+    /// The failures so far and an earlier decision, as `kup.decision` has them. Default: none.
+    #[serde(default)]
+    earlier: Decision,
 }
 
 /// Conditions of a rollback. A failed control plane node always suffices.
@@ -92,33 +85,6 @@ impl Failures {
     }
 }
 
-impl Decision {
-    /// Reads the variables in which older copies of the playbooks have it.
-    fn from_variables(context: &Context) -> Self {
-        let hosts = &context.session.hosts;
-        let Roles { control_planes, workers } = usual_roles(context);
-        let sources = [
-            (FailedPart::ControlPlane, &control_planes, "upgrade_failed"),
-            (FailedPart::Worker, &workers, "upgrade_failed"),
-            (FailedPart::Verification, &control_planes, "verify_failed"),
-        ];
-
-        let mut failures = Vec::new();
-        for (part, names, variable) in sources {
-            failures.extend(names.iter().filter_map(|host| {
-                let message = hosts.variable(host, variable)?.to_string();
-                Some(Failure { host: host.clone(), part, message })
-            }));
-        }
-        let reasons =
-            hosts.variable(&context.host, REASONS).and_then(|value| value.try_iter().ok());
-        Self {
-            failures,
-            reasons: reasons.into_iter().flatten().map(|reason| reason.to_string()).collect(),
-        }
-    }
-}
-
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Decided {
     /// Reasons to roll back; empty if the upgrade continues.
@@ -132,12 +98,11 @@ impl Action for RollbackDecision {
     const ONCE: bool = true;
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Decided>];
 
-    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+    async fn run(self, _: &Context) -> Result<Outcome, Error> {
         if !self.enabled.0 {
             return Ok(Outcome::default().with("skipped", true));
         }
-        let Decision { failures, mut reasons } =
-            self.earlier.unwrap_or_else(|| Decision::from_variables(context));
+        let Decision { failures, mut reasons } = self.earlier;
         let failures = Failures::new(&failures);
         let seconds = self.began.map(|began| Timestamp::now().as_second() - began.0);
 
@@ -145,10 +110,6 @@ impl Action for RollbackDecision {
         if reasons.is_empty() {
             reasons = self.conditions.reasons(&failures, seconds);
         }
-        let failed = [failures.control_planes, failures.workers, failures.verification].concat();
-        let variables =
-            [(REASONS.to_owned(), json!(reasons)), ("failed_steps".to_owned(), json!(failed))];
-        context.effect(Effect::Chosen(Map::from_iter(variables)));
         output::proving(Decided { reasons })
     }
 }
@@ -174,7 +135,7 @@ impl Conditions {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::Value as Json;
+    use serde_json::{Value as Json, json};
 
     use super::*;
 

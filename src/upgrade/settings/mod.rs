@@ -165,7 +165,6 @@ impl<'a> Settings<'a> {
         let own_files = self.check_files(used, warnings)?;
 
         let Some(copy) = copy else { return Ok(()) };
-        copy.check_format()?;
         self.check_unused(copy, &self.hooks(), warnings)?;
         self.check_variables(&copy.files(), &own_files, warnings)
     }
@@ -197,8 +196,7 @@ impl<'a> Settings<'a> {
         user_settings
     }
 
-    /// Returns warnings about names that resemble that of a setting, and about values that others
-    /// override.
+    /// Returns warnings about names that resemble that of a setting, and about values without effect.
     fn name_warnings(&self) -> Vec<String> {
         let declarations = declarations::get();
         let mut warnings = BTreeMap::new();
@@ -221,45 +219,11 @@ impl<'a> Settings<'a> {
                 let warning = at(value, text).with_help(format!("did you mean '{meant}'?"));
                 warnings.entry(name.clone()).or_insert_with(|| warning.to_string());
             }
-            for (name, warning) in self.overridden(&all).into_iter().chain(self.partial(host, &all))
-            {
+            for (name, warning) in self.partial(host, &all) {
                 warnings.entry(name).or_insert(warning);
             }
         }
         warnings.into_values().collect()
-    }
-
-    /// Returns warnings about values of the inventory that have no effect, because group_vars/all overrides
-    /// them: an old copy of the playbooks sets all settings to their defaults there.
-    fn overridden(&self, layers: &[(Option<Level>, Arc<Layer>)]) -> Vec<(String, String)> {
-        let copy = self.prepared.directory().join("group_vars");
-        let is_all =
-            |level: &Option<Level>| matches!(level, Some(Level::PlaybookAll | Level::InventoryAll));
-        let mut lower = layers.iter().skip_while(|(level, _)| !is_all(level));
-        let Some((_, all)) = lower.next() else { return Vec::new() };
-        let mut warnings = Vec::new();
-        for (name, value) in &**all {
-            let (Some(setting), Variable::Source(value)) =
-                (declarations::get().setting(name), value)
-            else {
-                continue;
-            };
-            // The same file can be next to the inventory and next to the playbook.
-            let hidden = lower.clone().find_map(|(_, layer)| match layer.get(name) {
-                Some(Variable::Source(node)) if node.span.path() != value.span.path() => Some(node),
-                _ => None,
-            });
-            let Some(hidden) = hidden else { continue };
-            let is_copied =
-                value.span.path().starts_with(&copy) || value.to_json() == setting.default;
-            if is_copied && hidden.to_json() != value.to_json() {
-                let text = format!("'{name}' has no effect here: {} overrides it", value.span);
-                let help = format!("delete {name} there; defaults apply without being set");
-                let warning = error_at(&hidden.span, text).with_help(help);
-                warnings.push((name.clone(), warning.to_string()));
-            }
-        }
-        warnings
     }
 
     /// Returns warnings about settings of the whole run that are set only for some hosts.

@@ -62,7 +62,6 @@ impl Settings<'_> {
 
     /// Returns the reason why nothing uses a setting.
     fn idle(&self, UserSetting { name, host, value }: &UserSetting) -> Option<String> {
-        // Old copies of the playbooks set everything to its default.
         if super::is_template(value)
             || declarations::get().setting(name)?.default == value.to_json()
         {

@@ -12,30 +12,22 @@ use crate::upgrade::declarations;
 use crate::upgrade::options::{ATTENDED, BARE, FROM_KUBECONFIG, IGNORED, OPERATOR_RUN};
 use crate::upgrade::playbooks::builtin::FILES;
 use crate::upgrade::playbooks::copies::has_mark;
-use crate::upgrade::playbooks::current::FORMAT_FILE;
 use crate::upgrade::playbooks::variables::{Reference, Variables};
-use crate::upgrade::state::{hook_variables, schema};
+use crate::upgrade::state::schema;
 use crate::vars::node_of;
 use crate::vars::{STATE, error_at, is_magic};
 
 /// Beginning of the variables that the playbooks use among their own tasks.
 const RESERVED: &str = "kup_";
 
-/// Variables that switch protections off in copies without `kup`, although they are not settings.
-const SHARED: [&str; 4] = ["node_drain", "node_gate", "node_has_api", "rollback"];
 /// Names that people guess for `--check`.
 const DRY_RUNS: [&str; 5] = ["check", "check_mode", "dry-run", "dry_run", "dryrun"];
-
-/// Playbooks that upgrade nodes.
-const UPGRADES: [&str; 2] = ["upgrade-cp.yml", "upgrade-worker.yml"];
 
 /// A file that the run can reach.
 struct File {
     variables: Variables,
-    /// Whether it belongs to playbooks in the current format.
+    /// Whether it is a built-in file, or a copy of one.
     is_current: bool,
-    /// Whether it has the path of a built-in file.
-    is_copied: bool,
     /// Whether it is a hook, or another file that a setting names.
     is_hook: bool,
 }
@@ -48,18 +40,12 @@ impl Settings<'_> {
         hooks: &[PathBuf],
         warnings: &mut Vec<String>,
     ) -> Result<(), Error> {
-        let is_upgrade =
-            playbooks.iter().any(|path| UPGRADES.iter().any(|name| path.ends_with(name)));
         let playbooks = playbooks.iter().filter_map(|path| self.read(path, false));
         let hooks = hooks.iter().filter_map(|path| self.read(path, true));
         let files: Vec<_> = playbooks.chain(hooks).collect();
 
-        if self.prepared.settings.supervisor.is_some() {
-            files.iter().try_for_each(check_state)?;
-            self.check_reserved(&files, warnings)?;
-        } else if is_upgrade {
-            self.check_shared(&files)?;
-        }
+        files.iter().try_for_each(check_state)?;
+        self.check_reserved(&files, warnings)?;
         self.check_extra(&files, warnings)?;
         self.check_defined(&files, warnings)
     }
@@ -124,7 +110,7 @@ impl Settings<'_> {
         // Files of the user that the playbooks import keep their own variables.
         let is_ours = is_copied || source::read(path).is_ok_and(|text| has_mark(&text));
         let is_current = is_ours && self.prepared.settings.supervisor_of(path).is_some();
-        Some(File { variables, is_current, is_copied, is_hook })
+        Some(File { variables, is_current, is_hook })
     }
 
     /// Refuses the user's variables that would replace one of the playbooks'.
@@ -159,28 +145,6 @@ impl Settings<'_> {
         Ok(())
     }
 
-    /// Refuses the user's variables that an earlier copy would take for its own.
-    fn check_shared(&self, files: &[File]) -> Result<(), Error> {
-        let shared = files.iter().filter(|file| file.is_copied && !file.is_hook);
-        let read = shared.flat_map(|file| file.variables.references.iter().map(Reference::name));
-        let read: HashSet<_> = read.collect();
-        // Copies from before `tasks/node.yml` read `rollback` only as the result of their own task.
-        if !read.contains(SHARED[0]) {
-            return Ok(());
-        }
-
-        for layer in self.user_layers() {
-            if let Some((name, value)) = SHARED.iter().find_map(|name| layer.get_key_value(*name)) {
-                let text = format!(
-                    "cannot set '{name}': with it, this copy of the playbooks would skip protections"
-                );
-                let help = "rename your variable, or make a new copy with kup-play init";
-                return Err(at(value, text).with_help(help));
-            }
-        }
-        Ok(())
-    }
-
     /// Returns the layers in which the user has set variables for any host, each once.
     fn user_layers(&self) -> Vec<Arc<Layer>> {
         let hosts = std::iter::once(RUN).chain(self.hosts.iter().map(String::as_str));
@@ -200,24 +164,21 @@ impl Settings<'_> {
         defined.extend(all().flat_map(|file| &file.optional).map(String::as_str));
         defined.extend(layers.iter().flat_map(|layer| layer.keys()).map(String::as_str));
         defined.extend(declarations::get().defaults.keys().map(String::as_str));
-        if self.prepared.settings.supervisor.is_some() {
-            defined.extend(hook_variables().keys().map(String::as_str).chain([STATE]));
-        }
-        // Modules set these.
-        defined.extend(["kube_target_version", "rollback_reasons", "failed_steps"]);
+        // The module `upgrade_path` sets the second.
+        defined.extend([STATE, "kube_target_version"]);
         let is_uncertain = all().any(|file| file.has_indirect_definitions);
 
-        for file in files.iter().filter(|file| !file.is_hook) {
+        for file in files.iter().filter(|file| file.is_current && !file.is_hook) {
             for reference in &file.variables.references {
                 let name = reference.name();
                 if defined.contains(name) || is_magic(name) || self.templar.is_global(name) {
                     continue;
                 }
-                match undefined(reference, file, &defined) {
-                    Some(error) if is_uncertain => warnings.push(error.to_string()),
-                    Some(error) => return Err(error),
-                    None => {}
+                let error = undefined(reference, &defined);
+                if !is_uncertain {
+                    return Err(error);
                 }
+                warnings.push(error.to_string());
             }
         }
         Ok(())
@@ -238,17 +199,8 @@ fn check_state(file: &File) -> Result<(), Error> {
     Ok(())
 }
 
-/// Returns the error about an undefined variable. An earlier copy may always have had one in a
-/// task that never runs, so only a slip of the pen counts there.
-fn undefined(reference: &Reference, file: &File, defined: &BTreeSet<&str>) -> Option<Error> {
+fn undefined(reference: &Reference, defined: &BTreeSet<&str>) -> Error {
     let name = reference.name();
-    let error = reference.span.error(format!("'{name}' is undefined"));
-    if name == STATE {
-        let help =
-            format!("only playbooks with {FORMAT_FILE} have it; kup-play init writes a copy");
-        return Some(error.with_help(help));
-    }
-
     let meant = suggest(name, defined.iter().copied());
     let is_slip =
         meant.is_some_and(|meant| name.len() > 5 && strsim::osa_distance(meant, name) <= 2);
@@ -256,5 +208,5 @@ fn undefined(reference: &Reference, file: &File, defined: &BTreeSet<&str>) -> Op
         Some(meant) if is_slip => format!("did you mean '{meant}'?"),
         _ => format!("define it, or write '{name} | default(…)' if it is optional"),
     };
-    (file.is_current || file.is_copied && is_slip).then(|| error.with_help(help))
+    reference.span.error(format!("'{name}' is undefined")).with_help(help)
 }

@@ -19,9 +19,9 @@ use serde_json::Value as Json;
 
 pub(crate) use self::pending_restore::pending_restore;
 use self::protections::Evidence;
+pub(crate) use self::supervisor::RunSupervisor;
 #[cfg(test)]
 pub(crate) use self::supervisor::fed_arguments;
-pub(crate) use self::supervisor::{RunSupervisor, hook_variables};
 use super::bluegreen::plan::Switch;
 use super::cluster::procedure::Purpose;
 use super::cluster::roster::BeforeRestore;

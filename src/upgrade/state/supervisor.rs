@@ -16,12 +16,12 @@ use crate::engine::{Call, Omission, Supervisor};
 use crate::kubernetes::health::Health;
 use crate::playbook::{Play, Task, Tasks};
 use crate::source::{self, Node};
-use crate::template::{Layer, Scope, Value, layer_of};
+use crate::template::{Scope, Value};
 use crate::upgrade::cluster::procedure::Purpose;
 use crate::upgrade::cluster::roster::BeforeRestore;
 use crate::upgrade::declarations;
 use crate::upgrade::plan::action::UpgradePlan;
-use crate::upgrade::playbooks::copies;
+use crate::upgrade::playbooks::built_in_tasks;
 use crate::upgrade::playbooks::current::CurrentFiles;
 use crate::upgrade::verify::health::K8sHealth;
 use crate::upgrade::verify::verification::settings::GivenSettings;
@@ -75,18 +75,6 @@ static ARGUMENTS: LazyLock<HashMap<String, Node>> = LazyLock::new(|| {
     });
     parsed.collect()
 });
-
-/// Returns the variables that hooks can read without `kup`.
-pub(crate) fn hook_variables() -> &'static Arc<Layer> {
-    static VARIABLES: LazyLock<Arc<Layer>> = LazyLock::new(|| {
-        let text = include_str!("../../../playbooks/meta/hook_variables.yml");
-        let document =
-            source::load_str(text, Path::new("built-in playbooks/meta/hook_variables.yml"));
-        // A test proves that the file is valid.
-        Arc::new(document.map(|document| layer_of(&document)).unwrap_or_default())
-    });
-    &VARIABLES
-}
 
 /// Keeps the state of one run.
 #[derive(Debug)]
@@ -182,10 +170,6 @@ impl StateVariable for RunSupervisor {
     fn value(&self, scope: &TaskScope) -> Value {
         Value::from_object(Kup { state: self.state.clone(), scope: scope.clone() })
     }
-
-    fn aliases(&self) -> Arc<Layer> {
-        hook_variables().clone()
-    }
 }
 
 impl Supervisor for RunSupervisor {
@@ -198,10 +182,7 @@ impl Supervisor for RunSupervisor {
     }
 
     fn is_built_in(&self, task: &Task) -> bool {
-        task.name
-            .as_ref()
-            .and_then(Node::as_str)
-            .map_or(task.meta.is_some(), copies::is_built_in_name)
+        self.state.lock().run.only_asks || built_in_tasks::contains(task)
     }
 
     fn default_arguments(&self, module: &str) -> Option<Node> {
@@ -341,10 +322,5 @@ mod tests {
                 assert!(known.contains(&name), "{module} has no argument {name}");
             }
         }
-    }
-
-    #[test]
-    fn hook_variables_are_valid() {
-        assert!(hook_variables().contains_key("upgrade_needed"));
     }
 }

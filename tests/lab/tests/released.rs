@@ -3,8 +3,7 @@
 use crate::harness::losses::lose_and_recover;
 use crate::harness::{Lab, SERVE, assert_has, deployment, furniture};
 use crate::support::released::{
-    self, WITH_INLINE_ROLLBACK, WITH_RUN_STATE, WITH_SHARED_VARIABLES, WITHOUT_BASELINE,
-    WITHOUT_MARKS,
+    self, LAST_RELEASE, WITH_RUN_STATE, WITH_SHARED_VARIABLES, WITHOUT_BASELINE, WITHOUT_MARKS,
 };
 use crate::support::test::Test;
 use crate::support::versions::{new, old};
@@ -16,14 +15,8 @@ fn run_copy(lab: &Lab, user: &Test, words: &str, playbook: &str) {
 }
 
 #[test]
-fn its_run_is_resumed_and_its_playbooks_work() {
-    let program = released::program(WITH_SHARED_VARIABLES);
-    resume_and_use_copy(&Lab::new(1, 1), &program);
-}
-
-#[test]
 fn last_release_is_recovered_resumed_and_its_playbooks_work() {
-    let program = released::program(WITH_INLINE_ROLLBACK);
+    let program = released::program(LAST_RELEASE);
     let lab = back_up_furnished(&program);
 
     lose_and_recover(&lab);

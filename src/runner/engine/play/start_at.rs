@@ -1,8 +1,8 @@
 //! `--start-at-task`: the task with which the run begins.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError};
 
-use crate::engine::settings::{FormerNames, Settings};
+use crate::engine::settings::Settings;
 use crate::playbook::{Play, Task, Tasks};
 use crate::source::Node;
 use kup_host::module_utils::glob;
@@ -11,17 +11,13 @@ use kup_host::module_utils::glob;
 #[derive(Clone, Debug)]
 pub(super) struct TaskPattern {
     pattern: String,
-    former_names: Arc<FormerNames>,
 }
 
 impl TaskPattern {
-    /// Returns true if the pattern matches the task's name, with or without its role, or a former
-    /// name.
+    /// Returns true if the pattern matches the task's name, with or without its role.
     pub(super) fn matches(&self, task: &Task) -> bool {
         let name = task.name.as_ref().and_then(Node::as_str);
-        let former = name.and_then(|name| self.former_names.get(name)).into_iter().flatten();
-        let mut names = name.into_iter().chain(former.map(String::as_str));
-        names.any(|name| self.matches_name(name)) || self.matches_name(&task.title(name))
+        name.is_some_and(|name| self.matches_name(name)) || self.matches_name(&task.title(name))
     }
 
     fn matches_name(&self, name: &str) -> bool {
@@ -35,11 +31,7 @@ pub(super) struct StartAt(Mutex<Option<TaskPattern>>);
 
 impl StartAt {
     pub(super) fn new(settings: &Settings) -> Self {
-        let pattern = settings.start_at_task.clone().map(|pattern| {
-            let former_names = settings.former_task_names.clone();
-            TaskPattern { pattern, former_names }
-        });
-        Self(Mutex::new(pattern))
+        Self(Mutex::new(settings.start_at_task.clone().map(|pattern| TaskPattern { pattern })))
     }
 
     /// Returns the task with which a play starts, if `--start-at-task` is in effect; `Err` if the
@@ -65,6 +57,7 @@ impl StartAt {
 #[cfg(test)]
 mod tests {
     use std::path::Path;
+    use std::sync::Arc;
 
     use super::*;
     use crate::source::{Yaml, load_str};
@@ -77,15 +70,11 @@ mod tests {
     }
 
     #[test]
-    fn pattern_matches_current_and_former_names() {
-        let former = ("Plan the upgrade".to_owned(), vec!["Plan".to_owned()]);
-        let former_names = Arc::new(FormerNames::from([former]));
+    fn pattern_matches_the_whole_name_or_a_glob() {
         let matches = |pattern: &str, name: &str| {
-            let former_names = former_names.clone();
-            TaskPattern { pattern: pattern.to_owned(), former_names }.matches(&task(name))
+            TaskPattern { pattern: pattern.to_owned() }.matches(&task(name))
         };
         assert!(matches("Plan the upgrade", "Plan the upgrade"));
-        assert!(matches("Plan", "Plan the upgrade"));
         assert!(matches("* the *", "Plan the upgrade"));
         assert!(!matches("Plan", "Plan the rollback"));
     }
