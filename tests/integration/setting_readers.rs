@@ -18,7 +18,7 @@ fn value_that_its_reader_refuses_is_an_error_with_its_place() {
         ("drain_order: [{labels: {matchLabels: {app: web}}}]", "expected a string, not a mapping"),
         ("drain_order: [{namespace: a}, {labels: }]", "'drain_order[1]'"),
         ("drain_order: [{}]", "needs namespace, labels or max_priority"),
-        ("drain_order: \"{{ [{'labels': {'canary': true}}] }}\"", "expected a string"),
+        ("drain_order: \"{{ [{'labels': {'canary': [1]}}] }}\"", "expected a string"),
         (
             "drain_wait_for: [{namespace: '{{ ansible_fqdn }}'}, {labels: {}}]",
             "'drain_wait_for[1]'",
@@ -43,7 +43,7 @@ fn value_that_its_reader_refuses_is_an_error_with_its_place() {
         ("worker_max_unavailable: half", "a number or a percentage"),
         ("worker_max_unavailable: 0", "no worker could be drained"),
         ("prometheus_url: prometheus:9090", "begins with http://"),
-        ("drain_timeout: \"{{ 10 }}m\"", "must be a number of seconds"),
+        ("drain_timeout: \"{{ 10 }}x\"", "expected a whole number of seconds"),
         ("rollback_case: c", "unknown variant"),
     ] {
         let test = check(variables).code(5).stderr_contains(expected);

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use indexmap::IndexSet;
 
-use super::typed::typed;
+use super::typed::{typed, typed_result};
 use super::{BatchVars, Layer, Manager, connection, magic};
 use crate::playbook::{Keywords, Role};
 use crate::source::{Node, Yaml};
-use crate::template::{Scope, Value, Variable, merged, stacked};
+use crate::template::{Scope, TemplateError, Value, Variable, merged, stacked};
 
 /// The variables of a task on a host, highest precedence first.
 #[derive(Clone)]
@@ -183,6 +183,13 @@ impl Scope for TaskScope {
         let set = self.layers.iter().rev().chain(&self.previous).chain([&self.locals]);
         let set = set.flat_map(|layer| layer.keys().cloned());
         set.chain(magic::names()).collect::<IndexSet<_>>().into_iter().collect()
+    }
+
+    fn convert(&self, name: &str, node: &Node, value: Value) -> Result<Value, TemplateError> {
+        match self.manager.declarations().and_then(|declared| declared.setting(name)) {
+            Some(setting) => typed_result(setting, name, &node.span, value),
+            None => Ok(value),
+        }
     }
 }
 

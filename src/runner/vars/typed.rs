@@ -6,7 +6,7 @@ use jiff::SignedDuration;
 
 use super::declarations::{Argument, Declarations, Kind, plain};
 use crate::source::{self, Error, Node, SourceFile, Span, Yaml, suggest};
-use crate::template::{self, Variable};
+use crate::template::{self, TemplateError, Variable};
 use kup_host::boolean;
 
 /// Keys that people write for others.
@@ -45,6 +45,22 @@ pub(super) fn typed(declared: &Declarations, name: &str, variable: Variable) -> 
         Variable::Source(_) => Variable::Source(Arc::new(node)),
         Variable::Data(_) => Variable::Data(template::from_json(&node.to_json())),
     }
+}
+
+/// Gives a rendered setting its declared type, so that a template means the same as a literal. Fails for a wrong value.
+pub(super) fn typed_result(
+    setting: &Argument,
+    name: &str,
+    span: &Span,
+    value: template::Value,
+) -> Result<template::Value, TemplateError> {
+    if value.is_undefined() || template::is_omit(&value) {
+        return Ok(value);
+    }
+    let rendered = Node::from_json(&template::to_json(&value)?, span);
+    let converted = setting.convert(name, &rendered);
+    let converted = converted.map_err(|error| TemplateError::new(error.to_string()))?;
+    Ok(converted.map_or(value, |node| template::from_json(&node.to_json())))
 }
 
 /// Returns the value of a variable with its position. Data has none.

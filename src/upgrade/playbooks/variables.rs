@@ -67,6 +67,13 @@ impl Variables {
         }
         reader.found
     }
+
+    /// Reads the value of a variable.
+    pub(crate) fn from_value(value: &Node, templar: &Templar) -> Self {
+        let mut reader = Reader { found: Self::default(), templar };
+        reader.templates(value);
+        reader.found
+    }
 }
 
 struct Reader<'a> {

@@ -72,8 +72,8 @@ pub(crate) fn check(prepared: &mut Prepared, copy: Option<&Copy>) -> Result<(), 
     settings.replace_foreign(used);
     settings.hide_directories();
     let checked = settings.check_all(used, copy, &mut warnings);
+    let checked = checked.and_then(|()| add_ignored(&settings));
     checked.map_err(|error| LoadError::from(error).with_code(exit_code::OPTIONS))?;
-    add_ignored(&settings);
     settings.announce_changes(used);
     // A template is checked for each host.
     prepared.warnings.extend(warnings.into_iter().collect::<IndexSet<_>>());
@@ -81,17 +81,17 @@ pub(crate) fn check(prepared: &mut Prepared, copy: Option<&Copy>) -> Result<(), 
 }
 
 /// Adds the findings of `--ignore` to `precheck_ignore`, as the first host has it.
-fn add_ignored(settings: &Settings<'_>) {
+fn add_ignored(settings: &Settings<'_>) -> Result<(), Error> {
     let manager = &settings.prepared.manager;
-    let scope = settings.hosts.first().and_then(|host| manager.host_scope(host));
-    let Some(scope) = scope.filter(|_| manager.extra().get(IGNORED).is_some()) else { return };
+    let host = settings.hosts.first().filter(|_| manager.extra().contains_key(IGNORED));
+    let Some(scope) = host.map(|host| settings.scope(host)) else { return Ok(()) };
 
-    let scope: Arc<dyn Scope> = Arc::new(scope);
     let all = manager.templar().evaluate(&format!("precheck_ignore + {IGNORED}"), None, &scope);
-    // The first task that reads an invalid setting reports it.
-    if let Ok(Ok(all)) = all.as_ref().map(template::to_json) {
-        manager.impose(&[("precheck_ignore".to_owned(), all)].into_iter().collect());
-    }
+    let all = all.and_then(|all| template::to_json(&all)).map_err(|error| {
+        Error::new(format!("cannot add the findings of --ignore to precheck_ignore: {error}"))
+    })?;
+    manager.impose(&[("precheck_ignore".to_owned(), all)].into_iter().collect());
+    Ok(())
 }
 
 /// Returns a warning if the run is about to write a backup that Ansible would read as an inventory.
@@ -157,16 +157,21 @@ impl<'a> Settings<'a> {
         warnings: &mut Vec<String>,
     ) -> Result<(), Error> {
         self.check_limit()?;
-        for user_setting in self.user_settings(used) {
-            let checked = self.check(&user_setting);
-            let checked = checked.map_err(|error| sources::with_override(error, &user_setting))?;
+        let mut given = self.user_settings(used);
+        for user_setting in &given {
+            let checked = self.check(user_setting);
+            let checked = checked.map_err(|error| sources::with_override(error, user_setting))?;
             warnings.extend(checked.iter().map(ToString::to_string));
+        }
+        for of_play in self.play_settings(used) {
+            self.check(&of_play)?;
+            given.push(of_play);
         }
         let own_files = self.check_files(used, warnings)?;
 
         let Some(copy) = copy else { return Ok(()) };
         self.check_unused(copy, &self.hooks(), warnings)?;
-        self.check_variables(&copy.files(), &own_files, warnings)
+        self.check_variables(&copy.files(), &own_files, &given, warnings)
     }
 
     /// Returns the values that take effect, each once.
@@ -174,6 +179,17 @@ impl<'a> Settings<'a> {
         let mut settings = self.given_settings(used);
         settings.retain(|setting| !project::is_foreign(setting));
         settings
+    }
+
+    /// Returns the settings in the `vars` of plays, unless the command line overrides them.
+    fn play_settings(&self, used: &UsedSettings) -> Vec<UserSetting> {
+        let host = self.hosts.first().map_or(RUN, String::as_str);
+        let names = used.iter().filter(|name| !self.prepared.manager.extra().contains_key(**name));
+        let of_plays = names.flat_map(|name| {
+            let values = self.prepared.plays().filter_map(|play| node_of(play.vars.get(*name)?));
+            values.map(|value| UserSetting { name, host: host.to_owned(), value })
+        });
+        of_plays.filter(|setting| !project::is_foreign(setting)).collect()
     }
 
     /// Returns the variables with the names of settings that take effect, each once.

@@ -11,7 +11,7 @@ use crate::upgrade::cluster::Roles;
 use crate::upgrade::declarations;
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::precheck::{self, PoolSetting};
-use crate::vars::{Kind, error_at, node_of};
+use crate::vars::{error_at, node_of};
 
 /// Size of a batch with all workers, for people who want that.
 const ALL: &str = "100%";
@@ -22,16 +22,11 @@ impl Settings<'_> {
     pub(super) fn check(&self, user_setting: &UserSetting) -> Result<Vec<Error>, Error> {
         let UserSetting { name, host, value: given } = user_setting;
         let Some(setting) = declarations::get().setting(name) else { return Ok(Vec::new()) };
-        setting.convert(name, given)?;
+        let converted = setting.convert(name, given)?;
+        self.templar.check(given)?;
         if let Some(value) = self.rendered(given, host) {
-            let is_duration = setting.kind == Kind::Seconds
-                && value.as_str().is_some_and(|text| text.contains(char::is_alphabetic));
             let value = setting.convert(name, &value)?.unwrap_or(value);
             let checked = match *name {
-                _ if is_duration && super::is_template(given) => Err((
-                    "the result of a template must be a number of seconds".to_owned(),
-                    "write the duration without a template".to_owned(),
-                )),
                 "kube_package_version" if !super::is_template(given) => {
                     self.check_package(&value, host)
                 }
@@ -45,10 +40,11 @@ impl Settings<'_> {
                 if help.is_empty() { error } else { error.with_help(help) }
             })?;
         }
-        // Tasks get the result of a template as it is, without a conversion to the declared type.
-        let passed = self.scope(host).lookup(name).as_ref().and_then(node_of);
         let render = |value: &Node| self.rendered(value, host);
-        let mut warnings = readers::check(name, passed.as_ref().unwrap_or(given), &render)?;
+        let whole = given.as_str().and_then(|_| render(given));
+        let whole = whole.map(|value| setting.convert(name, &value)).transpose()?.flatten();
+        let passed = whole.as_ref().or(converted.as_ref()).unwrap_or(given);
+        let mut warnings = readers::check(name, passed, &render)?;
         if matches!(*name, "wait_for_objects" | "stateful_operators") {
             self.check_expressions(given)?;
         }

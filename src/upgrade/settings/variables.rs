@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::{RUN, Settings, at};
+use super::{RUN, Settings, UserSetting, at};
 use crate::source::{self, Error, suggest};
 use crate::template::Layer;
 use crate::upgrade::declarations;
@@ -20,6 +20,7 @@ use crate::vars::{STATE, error_at, is_magic};
 /// Beginning of the variables that the playbooks use among their own tasks.
 const RESERVED: &str = "kup_";
 
+const CHECKS: [&str; 2] = ["app_checks", "bluegreen_checks"];
 /// Names that people guess for `--check`.
 const DRY_RUNS: [&str; 5] = ["check", "check_mode", "dry-run", "dry_run", "dryrun"];
 
@@ -38,6 +39,7 @@ impl Settings<'_> {
         &self,
         playbooks: &[PathBuf],
         hooks: &[PathBuf],
+        given: &[UserSetting],
         warnings: &mut Vec<String>,
     ) -> Result<(), Error> {
         let playbooks = playbooks.iter().filter_map(|path| self.read(path, false));
@@ -47,7 +49,7 @@ impl Settings<'_> {
         files.iter().try_for_each(check_state)?;
         self.check_reserved(&files, warnings)?;
         self.check_extra(&files, warnings)?;
-        self.check_defined(&files, warnings)
+        self.check_defined(&files, given, warnings)
     }
 
     /// Reports variables on the command line that no file mentions. Files of variables can serve other playbooks too.
@@ -155,8 +157,13 @@ impl Settings<'_> {
         layers
     }
 
-    /// Refuses variables in the playbooks that nothing defines. Hooks can be written for other runs.
-    fn check_defined(&self, files: &[File], warnings: &mut Vec<String>) -> Result<(), Error> {
+    /// Refuses variables in the playbooks and in settings that nothing defines. Hooks can be written for other runs.
+    fn check_defined(
+        &self,
+        files: &[File],
+        given: &[UserSetting],
+        warnings: &mut Vec<String>,
+    ) -> Result<(), Error> {
         let all = || files.iter().map(|file| &file.variables);
         let layers = self.user_layers();
         let mut defined: BTreeSet<&str> = BTreeSet::from(["item"]);
@@ -168,20 +175,39 @@ impl Settings<'_> {
         defined.extend([STATE, "kube_target_version"]);
         let is_uncertain = all().any(|file| file.has_indirect_definitions);
 
-        for file in files.iter().filter(|file| file.is_current && !file.is_hook) {
-            for reference in &file.variables.references {
-                let name = reference.name();
-                if defined.contains(name) || is_magic(name) || self.templar.is_global(name) {
-                    continue;
-                }
-                let error = undefined(reference, &defined);
-                if !is_uncertain {
-                    return Err(error);
-                }
-                warnings.push(error.to_string());
+        let of_playbooks = files.iter().filter(|file| file.is_current && !file.is_hook);
+        let of_settings: Vec<_> =
+            given.iter().filter_map(|own| self.missing_variable(own)).collect();
+        for reference in
+            of_playbooks.flat_map(|file| &file.variables.references).chain(&of_settings)
+        {
+            let name = reference.name();
+            if defined.contains(name) || is_magic(name) || self.templar.is_global(name) {
+                continue;
             }
+            let error = undefined(reference, &defined);
+            if !is_uncertain {
+                return Err(error);
+            }
+            warnings.push(error.to_string());
         }
         Ok(())
+    }
+
+    /// Returns the variable without which the template of a setting cannot be rendered now.
+    fn missing_variable(
+        &self,
+        UserSetting { name, host, value }: &UserSetting,
+    ) -> Option<Reference> {
+        // These get the variables of the task that runs them.
+        if !super::is_template(value) || CHECKS.contains(name) {
+            return None;
+        }
+        let error = self.templar.render(value, &self.scope(host)).err()?;
+        let references = Variables::from_value(value, &self.templar).references;
+        let path =
+            error.undefined_name.filter(|name| references.iter().any(|own| own.name() == name))?;
+        Some(Reference { path, span: value.span.clone() })
     }
 }
 
@@ -208,5 +234,5 @@ fn undefined(reference: &Reference, defined: &BTreeSet<&str>) -> Error {
         Some(meant) if is_slip => format!("did you mean '{meant}'?"),
         _ => format!("define it, or write '{name} | default(…)' if it is optional"),
     };
-    reference.span.error(format!("'{name}' is undefined")).with_help(help)
+    error_at(&reference.span, format!("'{name}' is undefined")).with_help(help)
 }

@@ -252,7 +252,8 @@ impl Context {
     fn rendered(self: &Arc<Self>, name: &str, node: &Node) -> Result<Value, TemplateError> {
         let _level =
             Level::enter(self.address(), name).map_err(|error| error.at(Some(&node.span)))?;
-        with_enough_stack(|| self.templar.render_in(node, self))
+        let value = with_enough_stack(|| self.templar.render_in(node, self))?;
+        self.scope.convert(name, node, value)
     }
 
     /// Records that a map or object does not have an attribute.
@@ -371,6 +372,10 @@ impl Scope for Overlay {
     fn names(&self) -> Vec<String> {
         let own = super::python::items(&self.extra).unwrap_or_default();
         own.iter().map(super::python::text).chain(self.scope.names()).collect()
+    }
+
+    fn convert(&self, name: &str, node: &Node, value: Value) -> Result<Value, TemplateError> {
+        self.scope.convert(name, node, value)
     }
 }
 

@@ -97,4 +97,9 @@ pub trait Scope: Debug + Send + Sync {
     fn lookup(&self, name: &str) -> Option<Variable>;
     /// Returns the names of all variables, for `vars`, the lookup `varnames` and suggestions.
     fn names(&self) -> Vec<String>;
+
+    /// Gives the rendered value of a variable the type that is declared for it, if any. `node` is its source.
+    fn convert(&self, _name: &str, _node: &Node, value: Value) -> Result<Value, TemplateError> {
+        Ok(value)
+    }
 }
