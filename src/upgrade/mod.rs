@@ -1,7 +1,7 @@
 //! The upgrade of a cluster and the other procedures: their playbooks, settings and actions. The host modules
 //! that they call are in `kup_node`.
 //!
-//! Imports go one way: `settings`, `state`, `playbooks`, `procedures`, the phases, `precheck`, `edits`, `plan`, `cluster`.
+//! Imports go one way: `settings`, `state`, `playbooks`, `procedures`, the phases, `precheck`, `edits`, `plan`, `cluster`, `run`.
 
 mod backup;
 mod bluegreen;
@@ -28,6 +28,7 @@ pub(crate) mod repair;
 pub(crate) mod report;
 pub(crate) mod result;
 mod rollback;
+pub(crate) mod run;
 #[cfg(test)]
 mod sequences;
 pub(crate) mod settings;

@@ -20,7 +20,7 @@ use crate::upgrade;
 use crate::upgrade::cluster::Setup;
 use crate::upgrade::playbooks::copies::Copy;
 use crate::upgrade::playbooks::{builtin, packages};
-use crate::upgrade::result::ProcedureRun;
+use crate::upgrade::result::ProcedureEnd;
 use crate::upgrade::state::RunSupervisor;
 
 /// Last line of a command that has only checked something, or ended before its first task.
@@ -189,14 +189,12 @@ pub(super) fn execute(
     let output = output_options(options, &config).map_err(CommandError::new)?;
     let notifier = notifications::reporter(&prepared, is_rehearsal)?;
     let id = prepared.recording.as_ref().map(|recording| recording.journal.id().to_owned());
-    let procedure = supervisor.clone().map(|supervisor| ProcedureRun {
-        supervisor,
-        variables: prepared.manager.clone(),
-        fleet: options.fleet.clone(),
-        is_check: common.check,
-    });
+    let has_ending = supervisor.is_some() && !common.check;
+    let ending = has_ending.then(|| ProcedureEnd { variables: prepared.manager.clone() });
     let setup = Setup {
-        procedure: procedure.map(|procedure| Arc::new(procedure) as _),
+        run: supervisor.as_ref().map(|supervisor| supervisor.run()).unwrap_or_default(),
+        ending: ending.map(|ending| Arc::new(ending) as _),
+        fleet: options.fleet.clone(),
         resumption: options.resumption.clone(),
         ..Setup::default()
     };

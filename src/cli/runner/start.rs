@@ -50,8 +50,7 @@ pub(crate) fn run(
 
     let mut reporters: Vec<Box<dyn Reporter>> = vec![Box::new(progress.clone())];
     if settings.output.callback == Callback::Own {
-        let has_summary =
-            prepared.recording.is_some() && setup.procedure.is_some() && !common.check;
+        let has_summary = prepared.recording.is_some() && setup.ending.is_some();
         let overview = OverviewReporter::start(&settings, progress, is_rehearsal, has_summary);
         reporters.push(Box::new(overview));
     } else if !std::io::stdout().is_terminal() {

@@ -17,6 +17,7 @@ use crate::template::{Scope, Templar, Value, Variable, python_text};
 use crate::transport::{
     Agent, Become, ConnectionError, Contents, Endpoint, FileSource, Pending, Pool,
 };
+use crate::vars::TaskScope;
 use kup_host::agent::protocol::{Job, Request};
 use kup_host::module_utils::{Progress, Proof, Reply};
 
@@ -51,6 +52,8 @@ pub struct Context {
     pub rendered: Value,
     /// Position of the task in its file.
     pub span: Option<Span>,
+    /// The variables of the task, if the run's supervisor follows it.
+    pub supervised: Option<TaskScope>,
     effects: Mutex<Vec<Effect>>,
     milestones: Mutex<Vec<Milestone>>,
     proofs: Mutex<Vec<Proof>>,
@@ -71,6 +74,8 @@ pub enum Effect {
     Chosen(Map<String, Json>),
     /// A change of the state that the run's supervisor keeps.
     State(Json),
+    /// Such a change that also counts if the task fails.
+    Fact(Json),
     AddHost {
         name: String,
         groups: Vec<String>,
@@ -90,6 +95,7 @@ impl Effect {
             Self::Facts(_)
             | Self::Chosen(_)
             | Self::State(_)
+            | Self::Fact(_)
             | Self::AddHost { .. }
             | Self::GroupBy { .. } => Vec::new(),
         }
@@ -127,6 +133,7 @@ impl Context {
             session,
             rendered: Value::UNDEFINED,
             span: None,
+            supervised: None,
             access: Access::default(),
 
             is_of_user: false,

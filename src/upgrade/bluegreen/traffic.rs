@@ -8,8 +8,9 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Repeat,
 };
 use crate::kubernetes::restore::traffic;
+use crate::upgrade::cluster::ClusterContext;
 use kup_host::module_utils::Traffic;
-use kup_host::module_utils::args::Flag;
+use kup_host::module_utils::args::{Flag, Text};
 
 /// Records that your tasks begin to switch the traffic, or have done so: for the summary, and in the cluster that gets it.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -60,11 +61,9 @@ impl BluegreenTraffic {
     /// Records the switch in the cluster, or returns a warning. The new cluster counts as live from before the switch until the
     /// switch back is complete.
     async fn record(&self, context: &Context) -> Result<Option<String>, Error> {
-        let evaluate = |expression| {
-            context.templar.evaluate(expression, None, &context.scope).unwrap_or_default()
-        };
         // The playbooks pass `back` only after the switch.
-        let is_back = self.back.0 || evaluate("bluegreen_from").as_str() == Some(&self.to);
+        let old = context.setting::<Text>("bluegreen_from")?;
+        let is_back = self.back.0 || old.is_some_and(|old| old.0 == self.to);
         if !matches!((self.state, is_back), (State::Switching, false) | (State::Switched, true)) {
             return Ok(None);
         }
@@ -77,7 +76,7 @@ impl BluegreenTraffic {
             format!("cannot record that {} gets the traffic: {}", self.to, error.message());
 
         // Neither a switch back nor a run that starts at the switch depends on an API.
-        match !is_back && evaluate("kup.switch").is_true() {
+        match !is_back && context.clusters().run().has_switch_plan {
             true => Err(Error::failed(message)),
             false => Ok(Some(format!("{message}\nhint: repeat this switch when it answers"))),
         }

@@ -2,14 +2,32 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use serde::de::DeserializeOwned;
+use serde_json::json;
+
 use super::requests::Requests;
 use super::{Clusters, NodeNames, hosts_in};
-use crate::actions::Context;
+use crate::actions::{Context, Effect, Error};
+use crate::journal::Access;
 use crate::kubernetes::Api;
 use crate::template::Variable;
+use crate::upgrade::run::node_step::NodeStep;
+use crate::upgrade::run::{Fact, Run, settings};
 
 pub(crate) trait ClusterContext {
     fn clusters(&self) -> &Clusters;
+
+    /// Returns the run, if the task is a step of its procedure, and does not name another cluster.
+    fn run(&self) -> Option<Arc<Run>>;
+
+    /// Returns the step on a node that such a task belongs to; `None` outside of `tasks/node.yml`.
+    fn node_step(&self) -> Result<Option<NodeStep>, Error>;
+
+    /// Records a fact for the later steps of the procedure, also if the task fails.
+    fn record(&self, fact: &Fact);
+
+    /// Returns the value of a setting, or `None` if nothing sets it.
+    fn setting<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, Error>;
 
     /// Returns the name by which people know the cluster of the inventory; empty if it has none.
     fn cluster_name(&self) -> String;
@@ -38,6 +56,26 @@ pub(crate) trait ClusterContext {
 impl ClusterContext for Context {
     fn clusters(&self) -> &Clusters {
         Clusters::from_session(&self.session)
+    }
+
+    fn run(&self) -> Option<Arc<Run>> {
+        let is_step = self.supervised.is_some() && self.access == Access::default();
+        Some(self.clusters().run()).filter(|run| is_step && run.is_procedure)
+    }
+
+    fn node_step(&self) -> Result<Option<NodeStep>, Error> {
+        let Some((scope, run)) = self.supervised.as_ref().zip(self.run()) else { return Ok(None) };
+        Ok(Some(NodeStep::read(scope, &run)?).filter(|step| step.procedure.is_some()))
+    }
+
+    fn record(&self, fact: &Fact) {
+        if self.run().is_some() {
+            self.effect(Effect::Fact(json!(fact)));
+        }
+    }
+
+    fn setting<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, Error> {
+        Ok(settings::read(&self.templar, &self.scope, name)?)
     }
 
     fn cluster_name(&self) -> String {

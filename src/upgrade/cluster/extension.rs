@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicBool;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use jiff::Timestamp;
 use serde_json::{Map, Value as Json};
 use tokio::sync::Mutex;
 
@@ -18,7 +19,6 @@ use super::lock::{self, Guard, GuardedRun, Resumption};
 use super::membership::Membership;
 use super::node_names::KnownNames;
 use super::node_test::SurroundingsReader;
-use super::procedure::Procedure;
 use super::proxy_sync::Proxies;
 use super::{ClusterContext, cluster_choice, decrypted_copy, rebooting};
 use crate::actions::StartExtension;
@@ -27,10 +27,12 @@ use crate::actions::{
     RunStart, Session,
 };
 use crate::events::Event;
-use crate::journal::Access;
+use crate::journal::{Access, Record};
 use crate::kubernetes::Api;
 use crate::kubernetes::drain::turns::Turns;
+use crate::kubernetes::health::FleetPlan;
 use crate::transport::Become;
+use crate::upgrade::run::{Run, SharedRun};
 
 /// The way in which a command deals with its cluster.
 #[derive(Clone, Debug, Default)]
@@ -42,10 +44,24 @@ pub(crate) struct Setup {
     /// The inventory `cluster:…` whose kubeconfig answers a question if no control plane node can.
     pub fallback: Option<String>,
     pub activity: Option<Activity>,
-    /// None if the playbooks are the user's own.
-    pub procedure: Option<Arc<dyn Procedure>>,
+    pub run: SharedRun,
+    /// None if the playbooks are the user's own, and in check mode.
+    pub ending: Option<Arc<dyn Ending>>,
+    /// Set if `upgrade --clusters` has started the run.
+    pub fleet: Option<FleetPlan>,
     /// None unless the run is resumed.
     pub resumption: Option<Resumption>,
+}
+
+/// The end of a procedure.
+pub(crate) trait Ending: std::fmt::Debug + Send + Sync {
+    /// Takes the last look at the cluster, and states the result.
+    fn conclude<'a>(
+        &'a self,
+        session: &'a Session,
+        code: u8,
+        error: Option<&'a str>,
+    ) -> BoxFuture<'a, Conclusion>;
 }
 
 #[derive(Default)]
@@ -76,6 +92,17 @@ pub(crate) struct Clusters {
     rebooting: Vec<String>,
 }
 
+impl Setup {
+    /// Records the nodes that a task has returned to service. The user's own playbooks have these milestones too.
+    fn record_returns(&self, milestones: &[Milestone], at: Timestamp) {
+        for milestone in milestones {
+            if let Milestone::NodeBack { node } = milestone {
+                self.run.alter(|run| run.changed.extend([(node.clone(), at)]));
+            }
+        }
+    }
+}
+
 impl StartExtension for Setup {
     fn start(&self, run: &RunStart<'_>) -> Box<dyn Extension> {
         let guard = Guard::new(GuardedRun {
@@ -90,6 +117,13 @@ impl StartExtension for Setup {
         });
         let rebooting = run.progress.hosts_within(rebooting::MODULE);
         let is_resumed = !run.history.locked.is_empty();
+        for record in run.history.records().map_while(Result::ok) {
+            if let Record::Ended { at, milestones: Some(milestones), .. } = record
+                && let Ok(at) = at.parse()
+            {
+                self.record_returns(&milestones, at);
+            }
+        }
         Box::new(Clusters {
             setup: self.clone(),
             guard,
@@ -107,6 +141,11 @@ impl Clusters {
         extension
             .downcast_ref()
             .expect("engine_settings adds the actions together with this extension")
+    }
+
+    /// Returns the run, whichever task asks.
+    pub(crate) fn run(&self) -> Arc<Run> {
+        self.setup.run.get()
     }
 
     /// Returns the client for the cluster of the inventory, if a task has connected to it.
@@ -206,7 +245,7 @@ impl Extension for Clusters {
 
     fn record_milestones(&self, milestones: &[Milestone]) {
         self.proxies.observe(milestones);
-        self.baseline.observe(milestones);
+        self.setup.record_returns(milestones, Timestamp::now());
         self.membership.observe(milestones);
     }
 
@@ -236,8 +275,8 @@ impl Extension for Clusters {
         code: u8,
         error: Option<&'a str>,
     ) -> BoxFuture<'a, Conclusion> {
-        match &self.setup.procedure {
-            Some(procedure) => procedure.conclude(session, code, error),
+        match &self.setup.ending {
+            Some(ending) => ending.conclude(session, code, error),
             None => std::future::ready(Conclusion::default()).boxed(),
         }
     }

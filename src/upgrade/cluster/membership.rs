@@ -8,7 +8,6 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use super::procedure::Purpose;
 use super::{ClusterContext, Clusters};
 use crate::actions::{Context, Failure, Milestone, Session, hinted};
 use crate::events::Event;
@@ -17,6 +16,7 @@ use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Node, node};
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::lists::few;
+use crate::upgrade::run::ProcedureKind;
 
 /// Time for the list of nodes. Without it, nothing has changed for the run.
 const PATIENCE: Duration = Duration::from_secs(15);
@@ -73,7 +73,6 @@ struct State {
     departures: Vec<Departure>,
     /// Drained hosts that this process has seen vanish. A resumed run counts anew, because a person has had a look.
     vanished: Vec<String>,
-    is_rollback: bool,
     /// Whether the run itself replaces the Nodes, as a restore of etcd and a rehearsal do.
     replaces_nodes: bool,
 }
@@ -118,7 +117,6 @@ impl State {
                 Milestone::Drained(drained) if drained.blocked.is_empty() => {
                     self.drained.insert(drained.node.clone());
                 }
-                Milestone::Rollback { .. } => self.is_rollback = true,
                 Milestone::RestoreSource { .. } | Milestone::Original { .. } => {
                     self.replaces_nodes = true;
                 }
@@ -247,16 +245,15 @@ impl Membership {
     /// Retires the workers that have left. Returns the nodes, unless the run does not follow them or the API does not answer.
     pub(crate) async fn compare(&self, session: &Session) -> Option<Vec<Node>> {
         let clusters = Clusters::from_session(session);
-        let procedure =
-            clusters.setup.procedure.as_ref().filter(|procedure| procedure.has_api())?;
-        let is_planned = {
-            let state = self.state();
-            match procedure.purpose() {
-                _ if state.replaces_nodes => return None,
-                Purpose::Other if !state.is_rollback => return None,
-                Purpose::Other | Purpose::Maintenance => true,
-                purpose => purpose.target().is_some(),
-            }
+        let run = clusters.run();
+        if !run.is_procedure || run.lacks_api || self.state().replaces_nodes {
+            return None;
+        }
+        let is_planned = match run.procedure {
+            ProcedureKind::Restore | ProcedureKind::Recovery | ProcedureKind::Other => return None,
+            ProcedureKind::Rollback | ProcedureKind::Maintenance => true,
+            ProcedureKind::Upgrade { target, .. } => target.is_some(),
+            ProcedureKind::Verification => false,
         };
         let api = clusters.known_api().await?;
         api.ready().await.ok()?;
@@ -305,14 +302,8 @@ impl Membership {
     ) {
         let session = &*context.session;
         let is_silent = || is_unreachable && workers(session).iter().any(|worker| worker == host);
-        if is_silent()
-            && context
-                .clusters()
-                .setup
-                .procedure
-                .as_ref()
-                .is_some_and(|procedure| procedure.has_api())
-        {
+        let run = context.clusters().run();
+        if is_silent() && run.is_procedure && !run.lacks_api {
             // This can be the first task of the run, before any has connected to the API.
             let _ = tokio::time::timeout(PATIENCE * 2, context.node_names()).await;
         }

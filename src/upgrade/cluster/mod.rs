@@ -21,7 +21,6 @@ mod node_names;
 pub(crate) mod node_test;
 pub(crate) mod object_patterns;
 pub(crate) mod own_machine;
-pub(crate) mod procedure;
 pub(crate) mod proxy_sync;
 pub(crate) mod reach;
 pub(crate) mod rebooting;
@@ -42,7 +41,7 @@ pub(crate) use connection::{
     is_known, is_up, kubeconfig_file, persistent_api, read_file, server_in, worker_group,
 };
 pub(crate) use context::ClusterContext;
-pub(crate) use extension::{Clusters, Setup};
+pub(crate) use extension::{Clusters, Ending, Setup};
 use kup_host::module_utils::Spec;
 pub(crate) use node_names::NodeNames;
 pub(crate) use roles::Roles;

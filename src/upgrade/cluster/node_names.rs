@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use super::Roles;
-use super::roster::BeforeRestore;
+use super::{ClusterContext, Roles};
 use crate::actions::Context;
 use crate::actions::call::on_hosts;
 use crate::journal::Access;
@@ -120,7 +119,7 @@ async fn search(context: &Context) -> NodeNames {
     let all: BTreeSet<_> = inventory.group("all").into_iter().collect();
     nodes.retain(|node| !hosts.remove(node.name()) && !all.contains(node.name()));
     // A restored snapshot lacks the Nodes that have joined since.
-    let is_restore = BeforeRestore::from_session(&context.session).is_some();
+    let is_restore = context.clusters().run().before_restore.is_some();
     if nodes.is_empty() && !is_restore {
         return NodeNames::default();
     }

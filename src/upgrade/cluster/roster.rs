@@ -1,45 +1,27 @@
 //! The cluster before a restore of etcd. A snapshot has the Nodes of its own time, so only the API can tell which ones exist now.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use serde::{Deserialize, Serialize};
 
 use super::Clusters;
 use crate::actions::{Context, Session};
 use crate::kubernetes::cluster::uid as cluster_uid;
 use crate::kubernetes::health::Reach;
 use crate::kubernetes::{Api, ApiError, Node, node};
+use crate::upgrade::run::BeforeRestore;
 use kup_node::edits::record::FORMAT;
 use kup_node::roster_host::{Roster, RosterHost, SavedNode, SavedTaint};
 
 /// Time for an answer of the API, which may be the reason for the restore.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// The observations of a run from before its restore. The journal has them, so a resumed run does too.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct BeforeRestore {
-    /// The Nodes; none if the API has not answered.
-    pub roster: Option<Roster>,
-    /// The lookups, connections and kubelets that worked.
-    pub reach: Reach,
-}
-
-impl BeforeRestore {
-    /// Returns the observations of a run, once it has planned a restore.
-    pub(crate) fn from_session(session: &Session) -> Option<Arc<Self>> {
-        Clusters::from_session(session).setup.procedure.as_ref()?.before_restore()
-    }
-
-    /// Returns the observations of a run with newer ones, as far as there are any.
-    pub(crate) fn updated(session: &Session, roster: Option<Roster>, reach: Reach) -> Self {
-        let earlier = Self::from_session(session).unwrap_or_default();
-        Self {
-            roster: roster.or_else(|| earlier.roster.clone()),
-            reach: if reach.is_empty() { earlier.reach.clone() } else { reach },
-        }
+/// Returns the observations of a run from before its restore, with newer ones as far as there are any.
+pub(crate) fn updated(session: &Session, roster: Option<Roster>, reach: Reach) -> BeforeRestore {
+    let earlier = Clusters::from_session(session).run().before_restore.clone().unwrap_or_default();
+    BeforeRestore {
+        roster: roster.or_else(|| earlier.roster.clone()),
+        reach: if reach.is_empty() { earlier.reach.clone() } else { reach },
     }
 }
 
@@ -65,7 +47,7 @@ pub(crate) async fn read(context: &Context, hosts: &[String], api: Option<&Api>)
 /// Returns the Nodes from before the run's restore. Those of another cluster do not count: an etcd that has lost its data
 /// starts an empty one, whose API shows all nodes as gone.
 pub(crate) async fn remembered(session: &Session, api: &Api) -> Result<Option<Roster>, ApiError> {
-    let before = BeforeRestore::from_session(session);
+    let before = Clusters::from_session(session).run().before_restore.clone();
     let Some(roster) = before.and_then(|before| before.roster.clone()) else { return Ok(None) };
     Ok((roster.cluster == cluster_uid(api).await?).then_some(roster))
 }

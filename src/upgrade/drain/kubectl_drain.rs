@@ -25,12 +25,12 @@ use crate::kubernetes::drain::precedence::Place;
 use crate::kubernetes::drain::{self, DrainError, DrainResult, Options, PodStatus, Survivor};
 use crate::kubernetes::node_test::Measurement;
 use crate::kubernetes::{Api, health, node, recreation};
-use crate::template;
 use crate::upgrade::cluster::k8s::drain_arguments::DrainArguments;
 use crate::upgrade::cluster::selectors::Selectors;
 use crate::upgrade::cluster::stop::leave_node;
 use crate::upgrade::cluster::{self, ClusterContext, lock};
 use crate::upgrade::precheck::{self, DrainSettings};
+use crate::upgrade::run::Fact;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{Needs, Proof, Protection, Provider, SchemaOf, schema_of};
 
@@ -248,10 +248,10 @@ impl KubectlDrain {
     }
 
     fn ignored(&self, context: &Context) -> Result<TextList, Error> {
-        let variable =
-            context.templar.evaluate("precheck_ignore | default([])", None, &context.scope)?;
-        let ignored = serde_json::from_value(template::to_json(&variable)?);
-        Ok(self.ignore.clone().or(ignored.ok()).unwrap_or_default())
+        match &self.ignore {
+            Some(ignored) => Ok(ignored.clone()),
+            None => Ok(context.setting("precheck_ignore")?.unwrap_or_default()),
+        }
     }
 
     fn consent(&self, ignored: &TextList) -> Consent {
@@ -279,7 +279,8 @@ impl KubectlDrain {
         let is_done = context.clusters().guard.take_steps_done(name) && !self.rollback.0;
         if is_done && self.skip_accepted.0 && !node::get(api, name).await?.is_cordoned() {
             uncordon(api, name, cluster, context).await?;
-            context.clusters().baseline.memory().ignored.insert(health::node_object(name));
+            let ignored = vec![health::node_object(name)];
+            context.record(&Fact::Exceptions { ignored, accepted: Vec::new() });
             return Ok(outcomes::accepted(name));
         }
 

@@ -1,5 +1,6 @@
 //! Module `upgrade_guard`: delays a batch until its nodes can be taken down safely.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -14,6 +15,7 @@ use super::data::Data;
 use super::new_kubelets::NewKubelets;
 use super::reason::{Kind, Limits, Reason};
 use super::workers::{availability_problem, control_plane_among, untested};
+use super::workloads::Expectation;
 use super::{addons, kured, workloads};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, hinted,
@@ -25,10 +27,10 @@ use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, Node, node};
 use crate::playbook::serial;
-use crate::upgrade::cluster::procedure::Purpose;
 use crate::upgrade::cluster::proxy_sync::ProxySync;
 use crate::upgrade::cluster::{self, ClusterContext, Roles, alerts, baseline, lock, stop};
-use crate::upgrade::precheck::{Id, Ignore, Tolerated};
+use crate::upgrade::precheck::{Ignore, Tolerated};
+use crate::upgrade::run::{Fact, ProcedureKind, Run};
 use kup_host::lists::first_clauses;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{Protection, Provider};
@@ -189,8 +191,9 @@ impl Action for UpgradeGuard {
                     limits = self.limits();
                     continue;
                 }
-                context.clusters().baseline.memory().has_drained |=
-                    gate.conditions == Conditions::Drain;
+                if gate.conditions == Conditions::Drain {
+                    context.record(&Fact::Drained);
+                }
                 let outcome = Outcome::default().proving(Protection::Gate.done());
                 return Ok(if warnings.is_empty() {
                     outcome
@@ -251,8 +254,8 @@ impl Gate<'_> {
     /// it has waited.
     async fn wait_for_proxies(&self) -> Result<bool, Error> {
         let Self { settings, context, api, .. } = self;
-        let (is_rollback, precedes_drain) = (settings.rollback.0, self.precedes_drain());
-        let is_upgrade = matches!(baseline::purpose(context), Some(Purpose::Upgrade { .. }));
+        let (is_rollback, precedes_drain) = (settings.rollback.0, self.precedes_drain()?);
+        let is_upgrade = context.run().is_some_and(|run| run.procedure.is_upgrade());
         let precedes_coredns =
             self.conditions == Conditions::Components && (is_upgrade || is_rollback);
         if !(precedes_drain || precedes_coredns) || context.check || api.ready().await.is_err() {
@@ -271,14 +274,9 @@ impl Gate<'_> {
     }
 
     /// Returns whether a drain follows. In `tasks/node.yml`, the conditions do not tell: a rollback drains after those for data.
-    fn precedes_drain(&self) -> bool {
-        let Context { templar, scope, .. } = self.context;
-        let holds =
-            |condition| templar.evaluate(condition, None, scope).is_ok_and(|value| value.is_true());
-        match baseline::purpose(self.context).is_some() && holds("kup.node.procedure") {
-            true => holds("kup.node.has_drain"),
-            false => self.conditions == Conditions::Drain,
-        }
+    fn precedes_drain(&self) -> Result<bool, Error> {
+        let step = self.context.node_step()?;
+        Ok(step.map_or(self.conditions == Conditions::Drain, |step| step.has_drain))
     }
 
     /// Checks all conditions once; returns the reasons for waiting, and warnings.
@@ -512,27 +510,21 @@ impl UpgradeGuard {
         api: &Api,
         conditions: Conditions,
     ) -> Result<Demands, Error> {
-        let findings = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
-        let own = Demands {
-            start: workloads::start(context, self.health_before.as_ref())?,
-            ignored: self.health_ignore.0.clone(),
-            accepted: Ignore::patterns(&findings, Id::StillBroken),
-            changed: context.clusters().baseline.memory().changed.clone(),
-            ..Demands::default()
-        };
+        let (before, ignored) = (self.health_before.as_ref(), &self.health_ignore.0);
+        let mut demands =
+            Expectation { before, ignored, findings: &self.ignore.0 }.demands(context)?;
 
-        let clusters = context.clusters();
-        let awaits_earlier = match baseline::purpose(context) {
-            _ if conditions != Conditions::Drain || own.start.is_none() => false,
-            Some(Purpose::Upgrade { .. }) => true,
-            Some(Purpose::Maintenance) => clusters.baseline.memory().has_drained,
-            Some(Purpose::Verification | Purpose::Other) | None => false,
+        let awaits_earlier = |run: &Arc<Run>| {
+            run.procedure.is_upgrade()
+                || run.procedure == ProcedureKind::Maintenance && run.has_drained
         };
-        if !awaits_earlier {
-            return Ok(own);
+        if conditions == Conditions::Drain
+            && demands.start.is_some()
+            && let Some(run) = context.run().filter(awaits_earlier)
+        {
+            demands.stored = context.clusters().baseline.load(api, &run).await?;
         }
-        let Demands { stored, target, .. } = clusters.demands(api).await?;
-        Ok(Demands { stored, target, ..own })
+        Ok(demands)
     }
 
     /// Returns the error for a host that would be taken down without the checks for its role.

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::workloads;
+use super::workloads::Expectation;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, hinted,
 };
@@ -40,7 +40,9 @@ impl Action for NodePressure {
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
-        let before = workloads::start(context, self.health_before.as_ref())?;
+        let expectation =
+            Expectation { before: self.health_before.as_ref(), ignored: &[], findings: &[] };
+        let before = expectation.demands(context)?.start;
         let Some(earlier) = before.as_ref().and_then(Health::nodes_under_pressure) else {
             return Ok(Outcome::default());
         };

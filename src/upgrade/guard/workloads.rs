@@ -7,19 +7,42 @@ use super::reason::{Kind, Reason};
 use crate::actions::{Context, Error};
 use crate::kubernetes::health::{self, Demands, Health, Unhealthy};
 use crate::kubernetes::{Api, ApiError};
-use crate::upgrade::cluster::{ClusterContext, baseline};
-use crate::upgrade::precheck::Id;
+use crate::upgrade::cluster::ClusterContext;
+use crate::upgrade::precheck::{Id, Ignore};
+use crate::upgrade::run::Fact;
 
-/// Returns the health in a registered result of `k8s_health`. Without one, a task of a procedure gets that at the start of its run.
-pub(crate) fn start(context: &Context, result: Option<&Json>) -> Result<Option<Health>, Error> {
-    // A task that was skipped has registered no health.
-    let Some(result) = result.filter(|result| result.get("unhealthy").is_some()) else {
-        let procedure = baseline::purpose(context).and(context.clusters().setup.procedure.as_ref());
-        return Ok(procedure.and_then(|procedure| procedure.start()));
-    };
-    Health::deserialize(result).map(Some).map_err(|error| {
-        Error::failed(format!("before must be a registered result of k8s_health: {error}"))
-    })
+/// The arguments with which a task compares the health.
+pub(crate) struct Expectation<'a> {
+    /// A registered result of `k8s_health`. Without one, a step of a procedure compares with the start of its run.
+    pub before: Option<&'a Json>,
+    pub ignored: &'a [String],
+    /// Findings that the precheck ignores.
+    pub findings: &'a [String],
+}
+
+impl Expectation<'_> {
+    /// Returns the objects that have to work, without those of the cluster's baseline.
+    pub(crate) fn demands(&self, context: &Context) -> Result<Demands, Error> {
+        let of_run = context.clusters().run().demands(None);
+        // A task that was skipped has registered no health.
+        let start = match self.before.filter(|result| result.get("unhealthy").is_some()) {
+            Some(result) => Some(Health::deserialize(result).map_err(|error| {
+                Error::failed(format!("before must be a registered result of k8s_health: {error}"))
+            })?),
+            None => of_run.start.filter(|_| context.run().is_some()),
+        };
+        Ok(Demands { start, ignored: self.ignored.to_vec(), accepted: self.accepted()?, ..of_run })
+    }
+
+    /// Returns the fact that lets the baseline and the last look of the run leave out the same objects.
+    pub(crate) fn exceptions(&self) -> Result<Fact, Error> {
+        Ok(Fact::Exceptions { ignored: self.ignored.to_vec(), accepted: self.accepted()? })
+    }
+
+    fn accepted(&self) -> Result<Vec<String>, Error> {
+        let findings = Ignore::from_names(self.findings).map_err(Error::failed)?;
+        Ok(Ignore::patterns(&findings, Id::StillBroken))
+    }
 }
 
 /// Returns the objects that are not healthy any more.

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
-use super::ProcedureRun;
 use crate::actions::{Failure, Session};
 use crate::events::Event;
 use crate::journal::Access;
@@ -14,15 +13,15 @@ use crate::kubernetes::health::{Baseline, Comparison, Demands, Survey, Unhealthy
 use crate::kubernetes::run_result::Verdict;
 use crate::kubernetes::versions::{NodeVersions, Versions};
 use crate::kubernetes::{Api, ApiError};
-use crate::upgrade::cluster::procedure::{Procedure, Purpose};
 use crate::upgrade::cluster::{Clusters, baseline};
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::precheck::{Id, Ignore};
 use crate::upgrade::report::Look;
+use crate::upgrade::run::ProcedureKind;
+use crate::upgrade::run::verification::Settings;
 use crate::upgrade::verify::health::failure;
-use crate::upgrade::verify::verification::settings::Settings;
 use crate::upgrade::verify::verification::{Verification, with_misplaced};
-use crate::vars::TaskLayers;
+use crate::vars::{Manager, TaskLayers};
 
 /// Time for a look that only informs.
 const BRIEF: Duration = Duration::from_secs(20);
@@ -53,11 +52,11 @@ pub(super) struct LastLook {
     pub failure: Option<String>,
 }
 
-pub(super) async fn take(run: &ProcedureRun, session: &Session, role: Role) -> LastLook {
+pub(super) async fn take(variables: &Arc<Manager>, session: &Session, role: Role) -> LastLook {
     if !role.decides && !role.stores {
         return LastLook::default();
     }
-    let (settings, findings) = match settings(run, session) {
+    let (settings, findings) = match settings(variables, session) {
         Ok(settings) => settings,
         Err(error) => {
             tracing::debug!(%error, "cannot take the last look");
@@ -73,10 +72,10 @@ pub(super) async fn take(run: &ProcedureRun, session: &Session, role: Role) -> L
         let api = clusters.known_api().await;
         let api = api.ok_or_else(|| ApiError::Other("no task has connected to it".to_owned()))?;
         if role.decides {
-            return look(run, session, &api, role, &settings, &findings).await;
+            return look(session, &api, role, &settings, &findings).await;
         }
         api.ready().await?;
-        look(run, session, &api.with_end(Instant::now() + BRIEF), role, &settings, &findings).await
+        look(session, &api.with_end(Instant::now() + BRIEF), role, &settings, &findings).await
     };
     look.await.unwrap_or_else(|error| {
         tracing::debug!(%error, "cannot take the last look");
@@ -88,7 +87,6 @@ pub(super) async fn take(run: &ProcedureRun, session: &Session, role: Role) -> L
 }
 
 async fn look(
-    run: &ProcedureRun,
     session: &Session,
     api: &Api,
     role: Role,
@@ -96,7 +94,15 @@ async fn look(
     findings: &[Ignore],
 ) -> Result<LastLook, ApiError> {
     let clusters = Clusters::from_session(session);
-    let mut demands = clusters.demands(api).await?;
+    let run = clusters.run();
+    let stored = match clusters.baseline.load(api, &run).await {
+        Err(error) if !run.procedure.demands_repairs() => {
+            tracing::debug!(%error, "cannot read the baseline");
+            None
+        }
+        stored => stored?,
+    };
+    let mut demands = run.demands(stored);
     demands.start.take_if(|_| !role.has_disturbed);
     demands.ignored.extend_from_slice(&settings.health_ignore.0);
     demands.accepted.extend(Ignore::patterns(findings, Id::StillBroken));
@@ -105,8 +111,8 @@ async fn look(
         timeout: if role.decides { settings.ready_timeout.seconds() } else { Duration::ZERO },
         extends: role.decides && settings.extends_timeout,
         accepts_rollouts: matches!(
-            run.purpose(),
-            Purpose::Upgrade { upgrades_kubelets: false, .. }
+            run.procedure,
+            ProcedureKind::Upgrade { upgrades_kubelets: false, .. }
         ),
         awaits_earlier: role.demands_repairs || !role.decides,
     };
@@ -121,7 +127,7 @@ async fn look(
         settle: settings.verify_settle.seconds(),
         // `verify` has tested each node, and compares only with an upgrade that is still open.
         exercises: settings.node_test.0 && (!role.only_verifies || !demands.reach().is_empty()),
-        is_restored: run.supervisor.has_restored(),
+        is_restored: run.is_restored,
         progress: &progress,
     };
     let (survey, comparison) = match role.decides {
@@ -158,12 +164,15 @@ fn first_host(session: &Session) -> String {
     session.hosts.group(CONTROL_PLANES).into_iter().next().unwrap_or_default()
 }
 
-fn settings(run: &ProcedureRun, session: &Session) -> Result<(Settings, Vec<Ignore>), Failure> {
-    let scope = run.variables.host_scope(&first_host(session));
+fn settings(
+    variables: &Arc<Manager>,
+    session: &Session,
+) -> Result<(Settings, Vec<Ignore>), Failure> {
+    let scope = variables.host_scope(&first_host(session));
     let scope =
-        scope.unwrap_or_else(|| run.variables.play_scope(&Arc::default(), &TaskLayers::default()));
+        scope.unwrap_or_else(|| variables.play_scope(&Arc::default(), &TaskLayers::default()));
 
-    let settings = run.supervisor.verification().complete(&scope)?;
+    let settings = Clusters::from_session(session).run().verification.clone().complete(&scope)?;
     let findings = Ignore::from_names(&settings.precheck_ignore.0).map_err(Failure::new)?;
     Ok((settings, findings))
 }

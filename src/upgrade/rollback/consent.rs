@@ -4,11 +4,11 @@ use std::io::{self, IsTerminal};
 
 use super::{Case, Plan, World, stopped};
 use crate::actions::{Context, Error};
-use crate::template::Value;
+use crate::upgrade::cluster::ClusterContext;
 use crate::upgrade::options::quoted;
+use kup_host::module_utils::args::{Flag, Text};
 
-/// Returns the reason to stop if nobody has accepted the plan's restore, and nobody will be asked. It reads variables and not
-/// arguments, so that it also applies to copies of earlier playbooks.
+/// Returns the reason to stop if nobody has accepted the plan's restore, and nobody will be asked.
 pub(super) fn refusal(
     context: &Context,
     world: &World,
@@ -33,7 +33,7 @@ pub(super) fn refusal(
         ("-e rollback_backup=", "rollback_backup"),
         ("-e rollback_case=", "rollback_case"),
     ] {
-        let value = evaluate(context, &format!("{variable} | default('', true)"))?.to_string();
+        let Text(value) = context.setting(variable)?.unwrap_or_default();
         if !value.is_empty() {
             command += &format!(" {option}{}", quoted(&value));
         }
@@ -51,26 +51,22 @@ pub(super) fn refusal(
 
 /// Returns whether the run would go on without a prompt, or cannot show one.
 fn lacks_prompt(context: &Context) -> Result<bool, Error> {
-    if is_set(context, "kup.only_asks")? {
+    if context.clusters().setup.is_question {
         return Ok(false);
     }
 
-    // An automatic rollback and the operator compute this setting from the plan, so it has no value yet. They never set it for a
-    // restore that nobody has accepted.
+    // An automatic rollback computes this setting from the plan, so it has no value yet. The prompt renders it again, and fails for
+    // an error.
     if matches!(is_set(context, "rollback_confirm"), Ok(true)) {
         return Ok(true);
     }
 
     // An automatic rollback stops at its prompt instead, where a resumed run can continue.
-    let has_own_prompt = evaluate(context, "kup is defined and not kup.is_rolling_back")?.is_true();
+    let run = context.clusters().run();
+    let has_own_prompt = run.is_procedure && !run.is_rolling_back;
     Ok(has_own_prompt && !context.check && !io::stdin().is_terminal())
 }
 
 fn is_set(context: &Context, variable: &str) -> Result<bool, Error> {
-    Ok(evaluate(context, &format!("{variable} | default(false) | bool"))?.is_true())
-}
-
-fn evaluate(context: &Context, expression: &str) -> Result<Value, Error> {
-    let value = context.templar.evaluate(expression, None, &context.scope);
-    value.map_err(|error| Error::failed(error.to_string()))
+    Ok(context.setting(variable)?.is_some_and(|Flag(is_set)| is_set))
 }

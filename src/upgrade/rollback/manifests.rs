@@ -5,8 +5,10 @@
 
 use super::{Case, Host, Plan, World};
 use crate::actions::Context;
+use crate::upgrade::cluster::ClusterContext;
 use crate::upgrade::options::quoted;
 use crate::upgrade::precheck::few;
+use crate::upgrade::run::ProcedureKind;
 use kup_node::host_state::{HostState, MissingManifests};
 use kup_node::layout::{ETCD, MANIFESTS};
 
@@ -36,9 +38,8 @@ pub(crate) async fn against_recovery(context: &Context, hosts: &[String]) -> Opt
 /// Returns the reason to stop a restore of etcd on these control plane nodes, which could not start their components afterwards.
 pub(super) async fn against_restore(context: &Context, hosts: &[String]) -> Option<String> {
     // The plans of these procedures have dealt with missing manifests.
-    let is_part =
-        "kup.rollback | default(none) is not none or kup.recovery | default(none) is not none";
-    if context.templar.evaluate(is_part, None, &context.scope).is_ok_and(|value| value.is_true()) {
+    let procedure = context.clusters().run().procedure;
+    if matches!(procedure, ProcedureKind::Rollback | ProcedureKind::Recovery) {
         return None;
     }
 

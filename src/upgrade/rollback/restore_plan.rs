@@ -13,8 +13,9 @@ use crate::kubernetes::health::Reach;
 use crate::upgrade::cluster;
 use crate::upgrade::cluster::diagnosis::{Diagnosis, Fault};
 use crate::upgrade::cluster::reach;
-use crate::upgrade::cluster::roster::{self, BeforeRestore};
+use crate::upgrade::cluster::roster;
 use crate::upgrade::inventory::CONTROL_PLANES;
+use crate::upgrade::run::BeforeRestore;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_node::etcd_status::{EtcdStatus, Status};
@@ -110,7 +111,7 @@ async fn observe(context: &Context, planes: &[String]) -> BeforeRestore {
         None => Reach::new(),
     };
     let roster = roster::read(context, planes, api.as_ref()).await;
-    BeforeRestore::updated(&context.session, roster, reach)
+    roster::updated(&context.session, roster, reach)
 }
 
 fn plan(statuses: &[(String, Status)], options: &str) -> Result<Members, String> {

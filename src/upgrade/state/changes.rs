@@ -16,13 +16,13 @@ use crate::upgrade::backup::directory::BackupStart;
 use crate::upgrade::backup::earlier_backup::BackedUp;
 use crate::upgrade::backup::encryption::OpenedBackup;
 use crate::upgrade::backup::etcd_snapshot::CheckedSnapshot;
-use crate::upgrade::cluster::roster::BeforeRestore;
 use crate::upgrade::guard::host_reboot::HostRebooted;
 use crate::upgrade::precheck::host_work::PlannedWork;
 use crate::upgrade::precheck::output::Checked;
 use crate::upgrade::recover::snapshot::Copied;
 use crate::upgrade::rollback::decision::{Decided, FailedPart, Failure};
 use crate::upgrade::rollback::node_membership::FormerNodes;
+use crate::upgrade::run::{BeforeRestore, Fact};
 use crate::upgrade::trial::Tried;
 use crate::upgrade::verify::api_ready::{ApiAnswer, Restored};
 use crate::upgrade::verify::health::StartHealth;
@@ -40,10 +40,10 @@ macro_rules! proofs {
 }
 
 proofs! {
-    |answer: ApiAnswer| Change::Api(answer.is_ready),
+    |answer: ApiAnswer| Fact::Api(answer.is_ready),
     |host: BackedUp| Change::BackedUp(host.0),
     |start: BackupStart| Change::BackupBegan(start.0.as_second()),
-    |before: BeforeRestore| Change::BeforeRestore(before),
+    |before: BeforeRestore| Fact::BeforeRestore(before),
     |health: StartHealth| Change::Baseline(health.into()),
     |checked: Checked| Change::Checked { findings: checked.findings, missing_images: checked.missing_images },
     |snapshot: CheckedSnapshot| Change::SnapshotChecked(snapshot.sha256),
@@ -62,7 +62,7 @@ proofs! {
     |plan: Recovery| Change::Recovery(plan.into()),
     |plan: Rehearsal| Change::Rehearsal(plan.into()),
     |plan: Renewal| Change::Renewal(plan.into()),
-    |_: Restored| Change::Restored,
+    |_: Restored| Fact::Restored,
     |plan: Rollback| Change::Rollback(plan.into()),
     |plan: Switch| Change::Switch(plan),
     |trial: Tried| Change::Tried(trial.lines),

@@ -23,8 +23,6 @@ pub(crate) use self::supervisor::RunSupervisor;
 #[cfg(test)]
 pub(crate) use self::supervisor::fed_arguments;
 use super::bluegreen::plan::Switch;
-use super::cluster::procedure::Purpose;
-use super::cluster::roster::BeforeRestore;
 use super::path::Path;
 use super::plan::Plan;
 use super::precheck::drain_plan::Drains;
@@ -37,6 +35,7 @@ use super::repair::reconfigure::plan::Plan as Reconfiguration;
 use super::rollback::action::Rollback;
 use super::rollback::decision::{Decision, Failure};
 use super::rollback::restore_plan::Members;
+use super::run::{ProcedureKind, Run};
 use super::verify::health::StartHealth;
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::version::Version;
@@ -83,8 +82,6 @@ struct RunState {
     /// Whether a later task cannot replace the baseline.
     #[serde(skip)]
     is_baseline_final: bool,
-    /// False if the API did not answer when a rollback last asked it.
-    has_api: bool,
     /// Workloads and Services whose pods do not come back. The baseline has them too.
     #[serde(skip)]
     lost: BTreeSet<String>,
@@ -107,10 +104,6 @@ struct RunState {
     restore: Option<Members>,
     /// SHA-256 of that snapshot, once the hosts have verified their copies.
     snapshot_sha256: Option<String>,
-    /// Whether the API is ready again after that restore.
-    is_restored: bool,
-    #[serde(skip)]
-    before_restore: Option<Arc<BeforeRestore>>,
     /// Hosts of the inventory that are not nodes after that restore.
     former_nodes: Vec<String>,
     /// The state of etcd, with the plan of its repair or its backup.
@@ -127,7 +120,7 @@ struct RunState {
     rehearsal: Option<Rehearsal>,
 }
 
-/// A change of the state, as the journal stores it.
+/// A change of the state, as the journal stores it next to the [facts](super::run::Fact) of the run.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Change {
@@ -142,7 +135,6 @@ enum Change {
     Rebooted { host: String, rebooted: bool },
     Drains(Drains),
     Baseline(Box<StartHealth>),
-    Api(bool),
     Lost(BTreeSet<String>),
     BackupBegan(i64),
     BackedUp(String),
@@ -154,8 +146,6 @@ enum Change {
     Rollback(Box<Rollback>),
     Restore(Members),
     SnapshotChecked(String),
-    Restored,
-    BeforeRestore(BeforeRestore),
     FormerNodes(Vec<String>),
     Etcd(Box<Etcd>),
     Recovery(Box<Recovery>),
@@ -186,7 +176,6 @@ impl RunState {
             drains: unplanned_drains(),
             baseline: None,
             is_baseline_final: false,
-            has_api: true,
             lost: BTreeSet::new(),
             backup_began: None,
             backup_suffix: format!("{:06x}", rand::random::<u32>() >> 8),
@@ -197,8 +186,6 @@ impl RunState {
             rollback: None,
             restore: None,
             snapshot_sha256: None,
-            is_restored: false,
-            before_restore: None,
             former_nodes: Vec::new(),
             etcd: None,
             recovery: None,
@@ -227,11 +214,18 @@ impl RunState {
         next
     }
 
-    fn apply(&mut self, change: Change) {
+    fn apply(&mut self, change: Change, run: &mut Run) {
+        let changes_start = matches!(change, Change::Baseline(_) | Change::Lost(_));
         match change {
             Change::Confirmed(setting) => self.confirmed.extend([setting]),
-            Change::Path(path) => self.path = Some(path),
-            Change::Plan(plan) => self.plan = Some(plan),
+            Change::Path(path) => {
+                self.path = Some(path);
+                run.name(self.upgrade());
+            }
+            Change::Plan(plan) => {
+                self.plan = Some(plan);
+                run.name(self.upgrade());
+            }
             Change::Checked { findings, missing_images } => {
                 // An upgrade that follows other work, as in a rehearsal, has its own baseline.
                 self.is_baseline_final &= self.plan.is_some();
@@ -242,7 +236,10 @@ impl RunState {
             Change::Downloads { host, files } => {
                 self.downloads.entry(host).or_default().extend(files);
             }
-            Change::HostWork { host, work } => self.host_work.extend([(host, work)]),
+            Change::HostWork { host, work } => {
+                self.host_work.insert(host, work);
+                run.name(ProcedureKind::Maintenance);
+            }
             Change::NodeName { host, node } => self.node_names.extend([(host, node)]),
             Change::Rebooted { host, rebooted } => self.rebooted.extend([(host, rebooted)]),
             Change::Drains(drains) => self.drains = drains,
@@ -250,8 +247,8 @@ impl RunState {
                 if !std::mem::replace(&mut self.is_baseline_final, true) {
                     self.baseline = Some(*health);
                 }
+                run.name(ProcedureKind::Other);
             }
-            Change::Api(is_ready) => self.has_api = is_ready,
             Change::Lost(workloads) => self.lost.extend(workloads),
             Change::BackupBegan(seconds) => self.backup_began = Some(seconds),
             Change::BackupOpened(path) => self.opened_backup = Some(path),
@@ -260,47 +257,44 @@ impl RunState {
             Change::Failed(failure) => self.decision.failures.push(failure),
             Change::Decided(reasons) => self.decision.reasons = reasons,
             Change::Rollback(rollback) => {
-                self.has_api = rollback.plan.api;
+                run.lacks_api = !rollback.plan.api;
                 self.rollback = Some(*rollback);
                 self.drains = unplanned_drains();
+                run.name(ProcedureKind::Rollback);
             }
-            Change::Restore(members) => self.restore = Some(members),
+            Change::Restore(members) => {
+                self.restore = Some(members);
+                run.name(ProcedureKind::Restore);
+            }
             Change::SnapshotChecked(sha256) => self.snapshot_sha256 = Some(sha256),
-            Change::Restored => self.is_restored = true,
-            Change::BeforeRestore(before) => self.before_restore = Some(Arc::new(before)),
             Change::FormerNodes(hosts) => self.former_nodes = hosts,
             // The repairs call these modules again to check and to report; their plan stays.
             Change::Etcd(etcd) => self.etcd = self.etcd.take().or(Some(*etcd)),
             Change::Renewal(renewal) => self.renewal = self.renewal.take().or(Some(*renewal)),
-            Change::Recovery(recovery) => self.recovery = Some(*recovery),
+            Change::Recovery(recovery) => {
+                self.recovery = Some(*recovery);
+                run.name(ProcedureKind::Recovery);
+            }
             Change::Reconfiguration(plan) => self.reconfiguration = Some(*plan),
             Change::Switch(switch) => self.switch = Some(switch),
             Change::Rehearsal(plan) => self.rehearsal = Some(*plan),
             Change::Protection(_) | Change::BackedUp(_) => {}
         }
 
-        if let Some(start) = &mut self.baseline {
+        if let Some(start) = self.baseline.as_mut().filter(|_| changes_start) {
             start.health.lost.clone_from(&self.lost);
+            run.start = Some(Arc::new(start.health.clone()));
         }
+        (run.is_rolling_back, run.has_switch_plan) =
+            (self.is_rolling_back(), self.switch.is_some());
     }
 
-    fn purpose(&self) -> Purpose {
-        if self.rollback.is_some() || self.restore.is_some() {
-            Purpose::Other
-        } else if self.plan.is_some() || self.path.is_some() {
-            let planned = self.plan.as_ref().map(|plan| &plan.version);
-            let target =
-                planned.map(|version| self.path.as_ref().map_or(version, |path| &path.target));
-            Purpose::Upgrade {
-                target: target.and_then(|version| Version::parse(version)),
-                upgrades_kubelets: self.upgrades_kubelets(),
-            }
-        } else if self.baseline.is_none() {
-            Purpose::Verification
-        } else if self.host_work.is_empty() {
-            Purpose::Other
-        } else {
-            Purpose::Maintenance
+    fn upgrade(&self) -> ProcedureKind {
+        let planned = self.plan.as_ref().map(|plan| &plan.version);
+        let target = planned.map(|version| self.path.as_ref().map_or(version, |path| &path.target));
+        ProcedureKind::Upgrade {
+            target: target.and_then(|version| Version::parse(version)),
+            upgrades_kubelets: self.upgrades_kubelets(),
         }
     }
 

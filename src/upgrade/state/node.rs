@@ -8,13 +8,14 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::RunState;
-use crate::template::{self, Scope, TemplateError, Value, Variable, python_text};
+use crate::template::{Scope, TemplateError, Value, python_text};
 use crate::upgrade::inventory::CONTROL_PLANES;
 use crate::upgrade::precheck::host_work::HostWork;
 use crate::upgrade::repair::reconfigure::plan::Node as NodeSettings;
 use crate::upgrade::rollback::HostPlan;
+use crate::upgrade::run::Run;
+use crate::upgrade::run::node_step::{NodeStep, parameter};
 use crate::vars::TaskScope;
-use kup_host::boolean;
 use kup_host::module_utils::Situation;
 use kup_host::module_utils::packages::KUBERNETES;
 
@@ -80,31 +81,19 @@ pub(super) struct NodeState {
     reconfiguration: Option<NodeSettings>,
 }
 
-/// The variables that the caller of `tasks/node.yml` has passed. Variables of the same names in the
-/// inventory, on the command line or from `register` are the user's own.
-#[derive(Debug, Default)]
+/// The parameters of `tasks/node.yml`, and the file of the setting `node_tasks`.
+#[derive(Debug)]
 pub(super) struct Parameters {
-    procedure: Option<String>,
-    version: Option<String>,
-    gate: Option<String>,
-    drain: Option<bool>,
-    has_api: Option<bool>,
+    step: NodeStep,
     tasks_file: Option<String>,
 }
 
 impl Parameters {
-    pub(super) fn read(scope: &TaskScope) -> Result<Self, TemplateError> {
+    pub(super) fn read(scope: &TaskScope, run: &Run) -> Result<Self, TemplateError> {
         let _level = Level::enter()?;
-        let text = |name| Ok(parameter(scope, name)?.as_ref().map(python_text));
-        let flag = |name| parameter(scope, name)?.map(|value| to_flag(name, &value)).transpose();
-
         let tasks_file = "[inventory_dir | default(kup_play_dir), node_tasks] | path_join if node_tasks else none";
         Ok(Self {
-            procedure: text("node_procedure")?,
-            version: text("node_version")?,
-            gate: text("node_gate")?,
-            drain: flag("node_drain")?,
-            has_api: flag("node_has_api")?,
+            step: NodeStep::read(scope, run)?,
             tasks_file: evaluate(scope, tasks_file)?.as_str().map(str::to_owned),
         })
     }
@@ -125,6 +114,7 @@ fn downloads(state: &RunState, host: &str) -> Vec<String> {
 
 impl NodeState {
     pub(super) fn new(state: &RunState, scope: &TaskScope, parameters: Parameters) -> Self {
+        let Parameters { step, tasks_file } = parameters;
         let host = scope.host();
         let plan = state.plan.as_ref();
         let rollback = state.rollback.as_ref().map(|rollback| &rollback.plan);
@@ -135,7 +125,7 @@ impl NodeState {
             (None, Some(plan)) => plan.drained.contains(host),
             (None, None) => state.drains.nodes.iter().any(|node| node == host),
         };
-        let procedure = parameters.procedure.as_deref();
+        let procedure = step.procedure.as_deref();
         let kubelet_version = match procedure {
             Some(UPGRADE) => plan.map(|plan| plan.version.clone()),
             Some(ROLLBACK) => {
@@ -145,7 +135,6 @@ impl NodeState {
         };
         let is_repair = procedure.is_some_and(|name| REPAIRS.contains(&name));
         let gate = if is_repair { "data" } else { "drain" };
-        let has_api = parameters.has_api.unwrap_or(state.has_api);
 
         let images = state.images.get(host).cloned().unwrap_or_default();
         let needs_containerd = plan.is_some_and(|plan| plan.containerd.contains(host));
@@ -165,7 +154,7 @@ impl NodeState {
             gets_kubelet: needs_drain && plan.is_some() && !state.is_rolling_back(),
             needs_containerd,
             has_host_steps: needs_containerd
-                || parameters.tasks_file.is_some()
+                || tasks_file.is_some()
                 || state.host_work.get(host).is_some_and(|work| work.is_enabled),
             work: state
                 .host_work
@@ -178,13 +167,13 @@ impl NodeState {
             images,
             downloads: downloads(state, host),
             has_failed: state.decision.failures.iter().any(|failure| failure.host == host),
-            tasks_file: parameters.tasks_file,
+            tasks_file,
             is_repair,
-            has_api,
-            has_drain: has_api && parameters.drain.unwrap_or(true),
-            gate: parameters.gate.unwrap_or_else(|| gate.to_owned()),
-            kubelet_version: parameters.version.or(kubelet_version).unwrap_or_default(),
-            procedure: parameters.procedure,
+            has_api: step.has_api,
+            has_drain: step.has_drain,
+            gate: step.gate.unwrap_or_else(|| gate.to_owned()),
+            kubelet_version: step.version.or(kubelet_version).unwrap_or_default(),
+            procedure: step.procedure,
             rollback: back,
             reconfiguration: settings.and_then(|plan| plan.nodes.get(host)).cloned(),
         }
@@ -223,26 +212,9 @@ pub(super) fn hook(scope: &TaskScope) -> Result<Option<String>, TemplateError> {
 }
 
 /// Evaluates an expression with the variables of a task.
-pub(super) fn evaluate(scope: &TaskScope, expression: &str) -> Result<Value, TemplateError> {
+fn evaluate(scope: &TaskScope, expression: &str) -> Result<Value, TemplateError> {
     let dynamic: Arc<dyn Scope> = Arc::new(scope.clone());
     scope.manager().templar().evaluate(expression, None, &dynamic)
-}
-
-fn parameter(scope: &TaskScope, name: &str) -> Result<Option<Value>, TemplateError> {
-    let value = match scope.parameter(name) {
-        None => return Ok(None),
-        Some(Variable::Data(value)) => value,
-        Some(Variable::Source(node)) => {
-            let dynamic: Arc<dyn Scope> = Arc::new(scope.clone());
-            scope.manager().templar().render(&node, &dynamic)?
-        }
-    };
-    Ok(Some(value).filter(|value| !template::is_omit(value)))
-}
-
-fn to_flag(name: &str, value: &Value) -> Result<bool, TemplateError> {
-    boolean::parse(&python_text(value))
-        .ok_or_else(|| TemplateError::new(format!("'{name}' must be true or false, not '{value}'")))
 }
 
 thread_local! {

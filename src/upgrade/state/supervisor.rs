@@ -13,19 +13,18 @@ use super::variable::{self, Kup};
 use super::{Change, RunState, changes};
 use crate::actions::{Action, Failure, Milestone};
 use crate::engine::{Call, Omission, Supervisor};
-use crate::kubernetes::health::Health;
 use crate::playbook::{Play, Task, Tasks};
 use crate::source::{self, Node};
 use crate::template::{Scope, Value};
-use crate::upgrade::cluster::procedure::Purpose;
-use crate::upgrade::cluster::roster::BeforeRestore;
 use crate::upgrade::declarations;
 use crate::upgrade::plan::action::UpgradePlan;
 use crate::upgrade::playbooks::built_in_tasks;
 use crate::upgrade::playbooks::current::CurrentFiles;
+use crate::upgrade::run::verification::GivenSettings;
+use crate::upgrade::run::{Fact, Run, SharedRun, settings};
 use crate::upgrade::verify::health::K8sHealth;
-use crate::upgrade::verify::verification::settings::GivenSettings;
 use crate::vars::{StateVariable, TaskScope, node_of};
+use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::protection::Status;
 use kup_host::module_utils::{Proof, Protection, args};
 
@@ -84,37 +83,34 @@ pub(crate) struct RunSupervisor {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct SharedState(Arc<Mutex<State>>);
+pub(super) struct SharedState {
+    state: Arc<Mutex<State>>,
+    pub run: SharedRun,
+}
 
 #[derive(Debug)]
 pub(super) struct State {
-    pub run: RunState,
+    pub results: RunState,
     protections: Protections,
-    verification: GivenSettings,
     /// The run's state as a value, until it changes.
     common: Option<Value>,
 }
 
 impl SharedState {
     pub(super) fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the parts of `kup` that are the same for all tasks.
     pub(super) fn common(&self) -> Value {
-        let State { run, common, .. } = &mut *self.lock();
-        common.get_or_insert_with(|| variable::common(run)).clone()
+        let State { results, common, .. } = &mut *self.lock();
+        common.get_or_insert_with(|| variable::common(results, &self.run.get())).clone()
     }
 }
 
 impl State {
-    fn new(run: RunState) -> Self {
-        Self {
-            run,
-            protections: Protections::default(),
-            verification: GivenSettings::default(),
-            common: None,
-        }
+    fn new(results: RunState) -> Self {
+        Self { results, protections: Protections::default(), common: None }
     }
 }
 
@@ -131,38 +127,18 @@ impl RunSupervisor {
 
     /// Returns a part of `kup`, such as `renewal`; null until its task has run.
     pub(crate) fn part(&self, name: &str) -> Json {
-        json!(self.state.lock().run)[name].take()
+        json!(self.state.lock().results)[name].take()
     }
 
-    pub(crate) fn purpose(&self) -> Purpose {
-        self.state.lock().run.purpose()
+    /// Returns the run for its actions.
+    pub(crate) fn run(&self) -> SharedRun {
+        self.state.run.clone()
     }
 
-    pub(crate) fn has_api(&self) -> bool {
-        self.state.lock().run.has_api
-    }
-
-    /// Returns whether the run has restored etcd.
-    pub(crate) fn has_restored(&self) -> bool {
-        self.state.lock().run.is_restored
-    }
-
-    pub(crate) fn before_restore(&self) -> Option<Arc<BeforeRestore>> {
-        self.state.lock().run.before_restore.clone()
-    }
-
-    /// Returns the health from before the run's first change.
-    pub(crate) fn start_health(&self) -> Option<Health> {
-        self.state.lock().run.baseline.as_ref().map(|start| start.health.clone())
-    }
-
-    /// Returns the settings of the verification, as far as tasks have rendered them.
-    pub(crate) fn verification(&self) -> GivenSettings {
-        self.state.lock().verification.clone()
-    }
-
-    fn with_state(files: CurrentFiles, run: RunState) -> Self {
-        Self { files, state: SharedState(Arc::new(Mutex::new(State::new(run)))) }
+    fn with_state(files: CurrentFiles, results: RunState) -> Self {
+        let run = SharedRun::default();
+        run.alter(|run| run.is_procedure = !results.only_asks);
+        Self { files, state: SharedState { state: Arc::new(Mutex::new(State::new(results))), run } }
     }
 }
 
@@ -182,7 +158,7 @@ impl Supervisor for RunSupervisor {
     }
 
     fn is_built_in(&self, task: &Task) -> bool {
-        self.state.lock().run.only_asks || built_in_tasks::contains(task)
+        !self.state.run.get().is_procedure || built_in_tasks::contains(task)
     }
 
     fn default_arguments(&self, module: &str) -> Option<Node> {
@@ -206,13 +182,13 @@ impl Supervisor for RunSupervisor {
 
     fn admit(&self, call: &Call<'_>) -> Result<Vec<Milestone>, Failure> {
         let Some(needs) = call.needs.filter(|_| !call.check) else { return Ok(Vec::new()) };
-        let parameters = Parameters::read(call.scope)?;
+        let parameters = Parameters::read(call.scope, &self.state.run.get())?;
         let wants_trial = wants_trial(call.scope)?;
 
         let state = self.state.lock();
-        let node = NodeState::new(&state.run, call.scope, parameters);
+        let node = NodeState::new(&state.results, call.scope, parameters);
         let excuse = |step| match step {
-            Protection::Baseline if state.run.baseline.is_some() => Some(Status::Done),
+            Protection::Baseline if state.results.baseline.is_some() => Some(Status::Done),
             Protection::Trial if !wants_trial => Some(Status::Waived("trial is false".to_owned())),
             Protection::Gate | Protection::Drain if !node.has_api => {
                 Some(Status::Impossible("the API does not answer".to_owned()))
@@ -224,7 +200,8 @@ impl Supervisor for RunSupervisor {
         };
 
         let host = call.scope.host();
-        let required = needs(call.arguments.clone().into(), node.situation(&state.run, call.scope));
+        let required =
+            needs(call.arguments.clone().into(), node.situation(&state.results, call.scope));
         let required = required.map_err(|error| args::wrong(call.module, &error))?;
         let decision = state.protections.check(&required, host, excuse);
         tracing::debug!(
@@ -248,7 +225,7 @@ impl Supervisor for RunSupervisor {
         if call.module == K8sHealth::DECLARATION.name {
             let first = node::control_planes(call.scope).into_iter().next();
             let given = GivenSettings::from_task(call.scope, first.as_deref())?;
-            changes.extend((!given.is_empty()).then(|| json!(given)));
+            changes.extend((!given.is_empty()).then(|| json!(Fact::Verification(given))));
         }
         Ok(changes)
     }
@@ -266,21 +243,22 @@ impl Supervisor for RunSupervisor {
             protection = change.get("protection").map(ToString::to_string),
             "changed the state"
         );
-        if let Ok(given) = GivenSettings::deserialize(change) {
-            state.verification.extend(given);
+        if let Ok(fact) = Fact::deserialize(change) {
+            self.state.run.alter(|run| run.apply(fact));
+            state.common = None;
             return Ok(());
         }
         match Change::deserialize(change)? {
             Change::Protection(evidence) => state.protections.record(&evidence),
             Change::BackedUp(host) => state.protections.backed_up.extend([host]),
-            // Each host has this change, and only `kup.node` shows it.
-            change
-            @ (Change::Images { .. } | Change::NodeName { .. } | Change::Rebooted { .. }) => {
-                state.run.apply(change);
-            }
             change => {
-                state.run.apply(change);
-                state.common = None;
+                // Each host has these changes, and only `kup.node` shows them.
+                let is_of_host = matches!(
+                    change,
+                    Change::Images { .. } | Change::NodeName { .. } | Change::Rebooted { .. }
+                );
+                self.state.run.alter(|run| state.results.apply(change, run));
+                state.common.take_if(|_| !is_of_host);
             }
         }
         Ok(())
@@ -288,8 +266,8 @@ impl Supervisor for RunSupervisor {
 
     fn begin_round(&self) {
         let mut state = self.state.lock();
-        let verification = std::mem::take(&mut state.verification);
-        *state = State { verification, ..State::new(state.run.next_round()) };
+        *state = State::new(state.results.next_round());
+        self.state.run.alter(Run::begin_round);
     }
 }
 
@@ -300,7 +278,7 @@ fn wants_trial(scope: &TaskScope) -> Result<bool, Failure> {
 
     // Only the task's own scope has the variables of the play.
     for scope in first.iter().chain([scope]) {
-        if !node::evaluate(scope, "trial")?.is_true() {
+        if !settings::declared::<Flag>(scope, "trial")?.0 {
             return Ok(false);
         }
     }

@@ -11,6 +11,7 @@ use super::node::{self, NodeState, Parameters};
 use super::supervisor::SharedState;
 use crate::template::{self, TemplateError, Value};
 use crate::upgrade::inventory::CONTROL_PLANES;
+use crate::upgrade::run::Run;
 use crate::vars::{RunVars, TaskScope};
 
 /// The state of a run.
@@ -38,6 +39,10 @@ struct Conclusions {
     is_upgrading: bool,
     /// Whether `rollback_automatically` has decided to roll back.
     is_rolling_back: bool,
+    /// False if the API did not answer when a rollback last asked it.
+    has_api: bool,
+    /// Whether the API is ready again after a restore of etcd.
+    is_restored: bool,
     /// Whether `rollback_automatically` has decided to roll back, and the rollback has not begun yet.
     awaits_rollback: bool,
     /// Whether an upgrade with `rollback_automatically` has recorded a failure, or has decided to roll back.
@@ -57,13 +62,15 @@ struct Conclusions {
 }
 
 impl Conclusions {
-    fn new(state: &RunState) -> Self {
+    fn new(state: &RunState, run: &Run) -> Self {
         let plan = state.plan.as_ref();
         let is_upgrading = plan.is_some_and(|plan| plan.is_needed) && state.rollback.is_none();
         Self {
             has_work: plan.is_none_or(|plan| plan.is_needed),
             is_upgrading,
-            demands_repairs: state.purpose().demands_repairs(),
+            demands_repairs: run.procedure.demands_repairs(),
+            has_api: !run.lacks_api,
+            is_restored: run.is_restored,
             is_rolling_back: state.is_rolling_back(),
             awaits_rollback: is_upgrading && state.is_rolling_back(),
             has_failures: state.is_rolling_back() || !state.decision.failures.is_empty(),
@@ -109,7 +116,7 @@ impl Tags {
 }
 
 /// Returns the parts of the variable that are the same for all tasks.
-pub(super) fn common(state: &RunState) -> Value {
+pub(super) fn common(state: &RunState, run: &Run) -> Value {
     #[derive(Serialize)]
     struct Common<'a> {
         #[serde(flatten)]
@@ -118,7 +125,7 @@ pub(super) fn common(state: &RunState) -> Value {
         state: &'a RunState,
     }
 
-    to_value(&Common { conclusions: Conclusions::new(state), state })
+    to_value(&Common { conclusions: Conclusions::new(state, run), state })
 }
 
 fn to_value(value: &impl Serialize) -> Value {
@@ -135,8 +142,8 @@ pub(super) struct Kup {
 impl Kup {
     fn node(&self) -> Result<Value, TemplateError> {
         // The templates of the parameters can read the state too, so it is not locked yet.
-        let parameters = Parameters::read(&self.scope)?;
-        Ok(to_value(&NodeState::new(&self.state.lock().run, &self.scope, parameters)))
+        let parameters = Parameters::read(&self.scope, &self.state.run.get())?;
+        Ok(to_value(&NodeState::new(&self.state.lock().results, &self.scope, parameters)))
     }
 }
 

@@ -17,12 +17,11 @@ use crate::kubernetes::health::{
 };
 use crate::kubernetes::versions::Versions;
 use crate::kubernetes::{Api, Node, node, pod};
-use crate::upgrade::cluster::procedure::Purpose;
-use crate::upgrade::cluster::roster::BeforeRestore;
 use crate::upgrade::cluster::{self, ClusterContext, baseline, reach};
-use crate::upgrade::guard::workloads;
-use crate::upgrade::precheck::{Id, Ignore};
+use crate::upgrade::guard::workloads::Expectation;
+use crate::upgrade::precheck::Id;
 use crate::upgrade::rollback::objects::Recorded;
+use crate::upgrade::run::{Fact, ProcedureKind, Run, StoredBaseline};
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{Milestone, Proof, Protection, Provider, SchemaOf, schema_of};
 use kup_node::certificate::minute;
@@ -145,9 +144,9 @@ impl K8sHealth {
             return Ok(outcome);
         }
 
-        if baseline::purpose(context).is_some() {
-            self.remember_exceptions(context)?;
-            self.load_stored(context, &api, &survey.nodes).await;
+        if let Some(run) = context.run() {
+            context.record(&self.expectation().exceptions()?);
+            self.keep_stored(context, &run, &api, &survey.nodes).await;
         }
         let lost = self.lost(&api, &start.health).await?;
         Ok(outcome.proving(start).proving(Proof::Lost(lost)))
@@ -155,11 +154,9 @@ impl K8sHealth {
 
     /// Measures the lookups, connections and kubelets that the verification of a procedure demands.
     async fn reach(&self, context: &Context, api: &Api) -> Reach {
-        if context.check || baseline::purpose(context).is_none() {
-            return Reach::new();
-        }
+        let Some(run) = context.run().filter(|_| !context.check) else { return Reach::new() };
         if self.restored.0 {
-            return BeforeRestore::from_session(&context.session).unwrap_or_default().reach.clone();
+            return run.before_restore.clone().unwrap_or_default().reach.clone();
         }
         if api.ready().await.is_err() {
             return Reach::new();
@@ -169,29 +166,29 @@ impl K8sHealth {
     }
 
     /// Reads the cluster's baseline before a restore of etcd can replace it, and writes it back after one.
-    async fn load_stored(&self, context: &Context, api: &Api, nodes: &[Node]) {
+    async fn keep_stored(&self, context: &Context, run: &Run, api: &Api, nodes: &[Node]) {
         let stored = &context.clusters().baseline;
         if self.restored.0 {
-            baseline::warn_unless_stored(&context.session, stored.write_back(api).await);
-        } else if let Ok(read) = stored.load(api).await
-            && read.is_none_or(|read| read.upgrade.is_none())
-            && !self.optional.0
-        {
-            stored.memory().adopted = Box::pin(baseline_on_hosts(context, api, nodes)).await;
+            return baseline::warn_unless_stored(
+                &context.session,
+                stored.write_back(api, run).await,
+            );
+        }
+        // The steps that need the baseline read it again, and report an error.
+        let Ok(baseline) = stored.load(api, run).await else { return };
+        if self.optional.0 {
+            context.record(&Fact::StoredBaseline(StoredBaseline { baseline }.into()));
+        } else {
+            Box::pin(adopt(context, api, baseline, nodes)).await;
         }
     }
 
-    /// Lets the baseline and the last look of the run ignore the objects that this task does.
-    fn remember_exceptions(&self, context: &Context) -> Result<(), Error> {
-        let mut memory = context.clusters().baseline.memory();
-        memory.ignored.extend(self.ignore.0.iter().cloned());
-        memory.accepted.extend(self.accepted()?);
-        Ok(())
-    }
-
-    fn accepted(&self) -> Result<Vec<String>, Error> {
-        let findings = Ignore::from_names(&self.ignore_findings.0).map_err(Error::failed)?;
-        Ok(Ignore::patterns(&findings, Id::StillBroken))
+    fn expectation(&self) -> Expectation<'_> {
+        Expectation {
+            before: self.before.as_ref(),
+            ignored: &self.ignore.0,
+            findings: &self.ignore_findings.0,
+        }
     }
 
     /// Returns the workloads and Services that the run cannot bring back.
@@ -220,11 +217,11 @@ impl K8sHealth {
     /// Waits until everything works that worked before.
     async fn compare(&self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;
-        let purpose = baseline::purpose(context);
+        let run = context.run();
         let damage = self.damage.filter(|_| context.access.kubeconfig.is_none());
         let awaits_earlier = match damage {
             Some(damage) => damage == DamageUse::Fails,
-            None => purpose.is_some_and(Purpose::demands_repairs),
+            None => run.as_ref().is_some_and(|run| run.procedure.demands_repairs()),
         };
         let demands = self.demands(context, &api, awaits_earlier).await?;
 
@@ -253,7 +250,7 @@ impl K8sHealth {
             }
         };
         // A procedure stores what it has seen at its end.
-        if damage.is_some() && purpose.is_none() {
+        if damage.is_some() && run.is_none() {
             baseline::record(context, &api, &demands, &survey).await;
         }
 
@@ -278,31 +275,40 @@ impl K8sHealth {
         api: &Api,
         awaits_earlier: bool,
     ) -> Result<Demands, Error> {
-        let clusters = context.clusters();
-        let start = workloads::start(context, self.before.as_ref())?;
-        if let Some(purpose) = baseline::purpose(context) {
-            self.remember_exceptions(context)?;
-            if purpose == Purpose::Verification {
-                self.load_stored(context, api, &node::all(api).await?).await;
-            }
-            let mut memory = clusters.baseline.memory();
-            memory.has_compared = true;
-            memory.has_verified |= awaits_earlier;
+        let mut demands = self.expectation().demands(context)?;
+        context.record(&self.expectation().exceptions()?);
+        context.record(&Fact::Compared { demands_repairs: awaits_earlier });
+        if !awaits_earlier {
+            return Ok(demands);
         }
 
-        let of_run = if awaits_earlier { clusters.demands(api).await? } else { Demands::default() };
-        let changed = clusters.baseline.memory().changed.clone();
-        Ok(Demands {
-            start,
-            ignored: self.ignore.0.clone(),
-            accepted: self.accepted()?,
-            changed,
-            ..of_run
-        })
+        let clusters = context.clusters();
+        demands.stored = clusters.baseline.load(api, &clusters.run()).await?;
+        // A verification on its own has no earlier task that would look on the hosts.
+        if context.run().is_some_and(|run| run.procedure == ProcedureKind::Verification) {
+            let nodes = node::all(api).await?;
+            demands.stored = Box::pin(adopt(context, api, demands.stored, &nodes)).await;
+        }
+        Ok(demands)
     }
 }
 
-/// Returns the baseline of an unfinished upgrade that release 0.4.0 has begun.
+/// Takes over the baseline of an unfinished upgrade that release 0.4.0 has begun, unless the cluster's has an upgrade. Returns the
+/// one that counts.
+async fn adopt(
+    context: &Context,
+    api: &Api,
+    stored: Option<Baseline>,
+    nodes: &[Node],
+) -> Option<Baseline> {
+    if stored.as_ref().is_some_and(|stored| stored.upgrade.is_some()) {
+        return stored;
+    }
+    let Some(adopted) = baseline_on_hosts(context, api, nodes).await else { return stored };
+    context.record(&Fact::AdoptedBaseline(adopted.clone().into()));
+    Some(adopted.with_damage_of(stored))
+}
+
 async fn baseline_on_hosts(context: &Context, api: &Api, nodes: &[Node]) -> Option<Baseline> {
     let versions = Versions::read(api, nodes).await.ok()?;
     if versions.oldest == versions.newest {

@@ -47,7 +47,11 @@ impl Batch<'_> {
             None => targets.to_vec(),
         };
         self.apply_facts(task, outcome, &recipients(&outcome.facts_host));
-        let effects = outcome.effects.iter().filter(|_| !result::has_failed(&outcome.result));
+        let has_failed = result::has_failed(&outcome.result);
+        let effects = outcome
+            .effects
+            .iter()
+            .filter(|(_, effect)| !has_failed || matches!(effect, Effect::Fact(_)));
         for (delegated, effect) in effects {
             self.apply(task, effect, &recipients(delegated))?;
         }
@@ -133,7 +137,7 @@ impl Batch<'_> {
                 }
             }
             Effect::Chosen(variables) => manager.choose(variables),
-            Effect::State(change) => {
+            Effect::State(change) | Effect::Fact(change) => {
                 let supervisor = self.run.services.settings.supervisor.as_ref();
                 supervisor.map_or(Ok(()), |supervisor| supervisor.apply(change)).map_err(
                     |error| Stop::Error(format!("cannot restore the state of the run: {error}")),

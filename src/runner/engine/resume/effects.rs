@@ -16,7 +16,7 @@ pub(in crate::engine) fn recorded_effects(done: &Done) -> Vec<Effect> {
     });
     let facts = done.facts.clone().map(Effect::Facts);
     let chosen = done.chosen.clone().map(Effect::Chosen);
-    let state = done.state.iter().cloned().map(Effect::State);
+    let state = done.state.iter().cloned().map(Effect::Fact);
     variables.into_iter().chain(facts).chain(chosen).chain(state).collect()
 }
 
@@ -71,9 +71,10 @@ pub(super) fn chosen(effects: &[Effect]) -> Option<Map<String, Json>> {
 }
 
 /// Returns the changes of the run's state.
-pub(super) fn state(effects: &[Effect]) -> Vec<Json> {
+pub(super) fn state(effects: &[Effect], has_failed: bool) -> Vec<Json> {
     let changes = effects.iter().filter_map(|effect| match effect {
-        Effect::State(change) => Some(change.clone()),
+        Effect::State(change) if !has_failed => Some(change.clone()),
+        Effect::Fact(change) => Some(change.clone()),
         _ => None,
     });
     changes.collect()

@@ -49,7 +49,7 @@ impl Stored {
         let mut result = selected(ended.result, is_whole);
         let mut variables = effects::variables(effects).map(Json::Object);
         let mut facts = effects::facts(effects).map(Json::Object);
-        let mut state = effects::state(effects);
+        let mut state = effects::state(effects, has_failed);
         if subject.search == Search::Probable {
             suspect_output(task, &result);
             let parts = [Some(&result), variables.as_ref(), facts.as_ref()];

@@ -129,7 +129,8 @@ impl HostTask<'_> {
                 | Effect::Variables(_)
                 | Effect::Facts(_)
                 | Effect::Chosen(_)
-                | Effect::State(_) => {
+                | Effect::State(_)
+                | Effect::Fact(_) => {
                     context.effect(effect);
                     continue;
                 }

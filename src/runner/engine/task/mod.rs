@@ -434,6 +434,8 @@ impl HostTask<'_> {
             context.rendered = rendered.clone();
         }
         context.span = Some(self.task.span.clone());
+        let supervisor = self.services.settings.supervisor_of(self.task.span.path());
+        context.supervised = supervisor.map(|_| scope.clone());
         context.is_of_user = self.directory.is_some();
         extension::prepare_task(&mut invocation, &mut context).await?;
         self.ask_supervisor(&invocation, &context, scope)?;

@@ -203,7 +203,7 @@ async fn try_acquire(
             }
             // The next task of the procedure reports the cause.
             Err(Error::Unreachable(cause))
-                if context.clusters().setup.procedure.is_some()
+                if context.clusters().run().is_procedure
                     && matches!(&why_not[..], [why] if why.ends_with(&cause)) =>
             {
                 let text = "cannot lock the cluster: the control plane node is unreachable";

@@ -12,8 +12,7 @@ use futures::future::join_all;
 use jiff::Timestamp;
 
 use self::probe::Seen;
-use super::procedure::Purpose;
-use super::{ClusterContext, Roles, baseline};
+use super::{ClusterContext, Roles};
 use crate::actions::{Context, Error, Milestone, hinted};
 use crate::events::Event;
 use crate::journal::Access;
@@ -214,7 +213,7 @@ impl<'a> ProxySync<'a> {
     async fn read_baseline(&self) {
         let is_read =
             self.with_memory(|memory| std::mem::replace(&mut memory.has_read_baseline, true));
-        if is_read || baseline::purpose(self.context).is_none() {
+        if is_read || self.context.run().is_none() {
             return;
         }
 
@@ -292,7 +291,9 @@ impl<'a> ProxySync<'a> {
                 few(&stale),
                 outage.elapsed().as_secs()
             );
-            if !is_rollback && baseline::purpose(self.context) != Some(Purpose::Other) {
+            if !is_rollback
+                && !self.context.run().is_some_and(|run| run.procedure.tolerates_damage())
+            {
                 return Err(Error::Failed(hinted!(
                     "cannot move pods: {problem}";
                     hint: "restart kube-proxy there, or the pod of the network plugin that replaces it, and run \

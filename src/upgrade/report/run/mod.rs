@@ -122,9 +122,6 @@ pub(crate) struct RunReport {
     pub has_begun: bool,
     #[serde(skip)]
     changes: Changes,
-    /// Whether a task has listed the unhealthy objects, as each comparison with the baseline does.
-    #[serde(skip)]
-    pub has_listed_health: bool,
     /// The next step that the last failure calls for.
     #[serde(skip)]
     remedy: Remedy,

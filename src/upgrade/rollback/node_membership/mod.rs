@@ -17,7 +17,7 @@ use crate::actions::{
 };
 use crate::kubernetes::health::Reach;
 use crate::kubernetes::node;
-use crate::upgrade::cluster::roster::{self, BeforeRestore};
+use crate::upgrade::cluster::roster;
 use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::module_utils::args::{Text, TextList};
@@ -100,7 +100,7 @@ impl NodeMembership {
         let Ok(Some(snapshot)) = snapshot else {
             return Ok(Outcome::from_output(&Differences { lines: Vec::new() }));
         };
-        let before = BeforeRestore::from_session(&context.session).unwrap_or_default();
+        let before = context.clusters().run().before_restore.clone().unwrap_or_default();
         let lines = preview::lines(context, &snapshot, before.roster.as_ref(), &[]).await;
         Ok(Outcome::from_output(&Differences { lines }))
     }
@@ -127,7 +127,7 @@ async fn record(context: &Context) -> Result<Outcome, Error> {
     let api = roster::ready_api(context).await;
     let roster = roster::read(context, &hosts, api.as_ref()).await;
 
-    let before = BeforeRestore::updated(&context.session, roster, Reach::new());
+    let before = roster::updated(&context.session, roster, Reach::new());
     let warnings = store(context, hosts, before.roster.as_ref()).await;
     Ok(Outcome::default().with_warnings(warnings).proving(before))
 }

@@ -4,7 +4,6 @@
 mod exercise;
 mod freshness;
 mod node_membership;
-pub(crate) mod settings;
 mod stale_state;
 
 use std::time::Duration;

@@ -178,7 +178,6 @@ impl Reader {
                     }
                 }
                 if let Some(lines) = result.get(UNHEALTHY).and_then(Json::as_array) {
-                    self.report.has_listed_health = true;
                     self.report.unhealthy =
                         lines.iter().filter_map(Json::as_str).map(str::to_owned).collect();
                 }

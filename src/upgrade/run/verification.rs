@@ -1,13 +1,11 @@
 //! The settings of the verification that ends a procedure. It runs after the last play, so the tasks that read the health render
 //! them, with the variables of their play.
 
-use std::sync::Arc;
-
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
+use super::settings;
 use crate::actions::{Failure, output};
-use crate::template::{self, Scope};
 use crate::vars::{TaskLayers, TaskScope};
 use kup_host::module_utils::args::{Flag, Number, TextList};
 
@@ -29,12 +27,10 @@ pub(crate) struct Settings {
 
 /// The values that the user has set, by name, as the journal stores them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct GivenSettings {
-    verification: Map<String, Json>,
-}
+pub(crate) struct GivenSettings(Map<String, Json>);
 
 /// A rendered setting.
-#[derive(PartialEq, Deserialize)]
+#[derive(PartialEq)]
 struct Setting {
     value: Json,
     is_default: bool,
@@ -59,21 +55,21 @@ impl GivenSettings {
                 verification.insert(name.to_owned(), setting.value);
             }
         }
-        Ok(Self { verification })
+        Ok(Self(verification))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.verification.is_empty()
+        self.0.is_empty()
     }
 
     /// Adds the values of a later task.
-    pub(crate) fn extend(&mut self, later: Self) {
-        self.verification.extend(later.verification);
+    pub(super) fn extend(&mut self, later: Self) {
+        self.0.extend(later.0);
     }
 
     /// Takes the other settings from a scope outside of any play. Fails if one cannot be rendered there.
     pub(crate) fn complete(self, scope: &TaskScope) -> Result<Settings, Failure> {
-        let (mut values, mut extends_timeout) = (self.verification, false);
+        let (mut values, mut extends_timeout) = (self.0, false);
         for name in NAMES {
             if !values.contains_key(name) {
                 let Setting { value, is_default } = render(scope, name)?;
@@ -87,12 +83,6 @@ impl GivenSettings {
 }
 
 fn render(scope: &TaskScope, name: &str) -> Result<Setting, Failure> {
-    let failed =
-        |error: &dyn std::fmt::Display| Failure::new(format!("cannot use '{name}': {error}"));
-    let expression = format!("{{'value': {name}, 'is_default': '{name}' in kup_play_defaults}}");
-
-    let dynamic: Arc<dyn Scope> = Arc::new(scope.clone());
-    let value = scope.manager().templar().evaluate(&expression, None, &dynamic);
-    let value = template::to_json(&value.map_err(|error| failed(&error))?);
-    serde_json::from_value(value.map_err(|error| failed(&error))?).map_err(|error| failed(&error))
+    let value = settings::declared(scope, name)?;
+    Ok(Setting { value, is_default: settings::is_default(scope, name)? })
 }
