@@ -1,5 +1,7 @@
 //! The variable `kup`, and the checks of copies that keep a user's variables from steering a run.
 
+use serde_yaml::Value as Yaml;
+
 use crate::support::released::{
     LAST_RELEASE, WITH_INLINE_ROLLBACK, WITH_SHARED_VARIABLES, WITHOUT_MARKS,
 };
@@ -103,10 +105,10 @@ fn copy_from_before_format_2_is_refused_however_it_is_run() {
     for test in [released(WITH_SHARED_VARIABLES), released(WITHOUT_MARKS), without_format] {
         let test = test.file("site.yml", "- import_playbook: upgrade.yml\n");
         for command in COMMANDS.into_iter().chain(["site.yml", "upgrade-worker.yml"]) {
-            let refused = test.args(command).args("-i hosts").code(5).run();
+            let refused = test.args(command).args("-i hosts").code(5).run().unwrapped();
 
-            refused.assert_message("they have no meta/format.yml");
-            refused.assert_message("kup-play init DIR");
+            assert!(refused.contains("they have no meta/format.yml"), "{refused}");
+            assert!(refused.contains("kup-play init DIR"), "{refused}");
         }
         assert!(!test.runs().exists(), "a run has begun");
     }
@@ -125,13 +127,13 @@ fn outdated_copy_stops_neither_other_playbooks_nor_a_run_from_elsewhere() {
 #[test]
 fn run_of_an_outdated_copy_is_not_resumed() {
     let test = copy();
-    supervised(&test, "- fail:").code(2).run();
+    supervised(&test, "- fail:").arg("--journal").code(2).run();
     std::fs::remove_file(test.path("meta/format.yml")).expect("cannot delete");
 
-    let refused = test.args("resume --yes").code(5).run();
+    let refused = test.args("resume --yes").code(5).run().unwrapped();
 
-    refused.assert_message("with the version that began it");
-    refused.assert_message("mine.yml");
+    assert!(refused.contains("with the version that began it"), "{refused}");
+    assert!(refused.contains("directory: kup-play") && refused.contains("mine.yml"), "{refused}");
 }
 
 /// Returns a copy that has lost the steps for the hook `before_uncordon` and for `rollback_prefer`, `rollback_automatically`
@@ -141,7 +143,7 @@ fn copy_without_steps() -> Test {
     for name in ["upgrade", "rollback", "maintenance"] {
         let prompt = format!("{{question: '', confirmed: true, variable: {name}_confirm}}");
         let play = format!(
-            "- hosts: all\n  tasks:\n    - confirm: {prompt}\n    - debug: {{msg: '{{{{ kube_version }}}}'}}\n"
+            "- hosts: all\n  tasks:\n    - confirm: {prompt}\n    - command: echo {{{{ kube_version }}}}\n"
         );
         test.file(&format!("{name}.yml"), format!("# kup-play: {name}.yml\n{play}"));
     }
@@ -175,6 +177,42 @@ fn copy_refuses_what_it_would_ignore() {
     let setting = test.file("host_vars/w1.yml", JOBS);
     refused(&setting, "maintenance", "does not use wait_for_objects");
     refused(&setting, "upgrade --to 1.34", "host_vars/w1.yml:1");
+}
+
+#[test]
+fn setting_is_refused_once_its_step_is_deleted() {
+    let steps = [
+        ("upgrade-worker.yml", "tasks/soak.yml", "soak_seconds=600"),
+        ("upgrade-cp.yml", "kubeadm_backups_keep", "kubeadm_backups_keep=1"),
+    ];
+    for (file, step, setting) in steps {
+        let test = copy();
+        let upgrade = check(&test, &format!("upgrade --to 1.34 -e {setting}"));
+        upgrade.run();
+        let mut plays: Yaml = serde_yaml::from_str(&test.read(file)).expect("YAML");
+        delete_tasks(&mut plays, step);
+        let plays = serde_yaml::to_string(&plays).expect("YAML");
+        test.file(
+            file,
+            format!(
+                "# kup-play: {file}\n{}",
+                plays.replace("serial: 1", &format!("serial: 1  # {setting}"))
+            ),
+        );
+
+        upgrade.code(5).stderr_contains("this copy of the playbooks does not use").run();
+    }
+}
+
+/// Deletes the innermost tasks that contain a text.
+fn delete_tasks(list: &mut Yaml, text: &str) {
+    let Yaml::Sequence(entries) = list else { return };
+    for entry in entries.iter_mut() {
+        for section in ["tasks", "block"] {
+            entry.get_mut(section).into_iter().for_each(|tasks| delete_tasks(tasks, text));
+        }
+    }
+    entries.retain(|entry| !serde_yaml::to_string(entry).expect("YAML").contains(text));
 }
 
 #[test]

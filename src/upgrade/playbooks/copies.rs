@@ -10,10 +10,12 @@ use serde::Deserialize;
 
 use super::builtin::{self, FILES};
 use super::current::{self, CurrentFiles, FORMAT_FILE, absolute, has_format};
+use super::usage::Usage;
+use super::variables::Variables;
 use crate::engine::{Survey, SurveyOptions, SurveyedFile, UsedSettings};
 use crate::playbook::{Overlay, Task};
 use crate::source;
-use crate::template::{Layer, normal_path};
+use crate::template::{self, Layer, Templar, normal_path};
 use crate::upgrade::procedures::{REHEARSE, ROLLBACK};
 use crate::upgrade::{MODULES, declarations};
 
@@ -22,6 +24,13 @@ pub(super) const MARK: &str = "# kup-play: ";
 /// Files that only the copies of 0.1.0 and of 0.2.0 have. Those of 0.1.0 have no marks.
 const OUTDATED_FILES: [&str; 2] =
     ["tasks/upgrade-control-plane-kubelet.yml", "kubeadm/start-pod.yml"];
+
+/// Settings that the program reads itself, in each run and in a rehearsal.
+const OF_RUN: [&str; 3] = ["kube_groups", "notifications", "required_groups"];
+const OF_REHEARSAL: [&str; 3] = ["rehearse_dir", "rehearse_hooks", "rehearse_notifications"];
+
+/// Parses the templates of the files.
+static TEMPLAR: LazyLock<Templar> = LazyLock::new(|| Templar::new(template::Settings::default()));
 
 /// Texts of the built-in files, by their paths.
 static EMBEDDED: LazyLock<HashMap<&Path, &str>> =
@@ -59,13 +68,8 @@ impl Playbook {
         Self(Survey::new(names.into_iter().map(Path::new), &options))
     }
 
-    fn texts(&self) -> impl Iterator<Item = &str> {
-        self.0.files.iter().map(|file| &*file.text)
-    }
-
-    /// Returns the words in its code. In current playbooks, they include the settings that feed its modules.
-    fn words(&self) -> BTreeSet<&str> {
-        self.texts().flat_map(|text| words_in(text, true)).collect()
+    fn usage(&self) -> Usage {
+        Usage::new(&self.0.files.iter().map(variables_of).collect::<Vec<_>>())
     }
 
     /// Returns the directories of the playbooks that its files are from.
@@ -103,7 +107,7 @@ impl Playbook {
         let optional: BTreeSet<_> = optional.collect();
 
         let mut others = self.0.files.iter().filter(|file| !optional.contains(&file.path));
-        others.any(|file| words_in(&file.text, false).contains(setting))
+        others.any(|file| Usage::new([&variables_of(file)]).contains(setting))
     }
 }
 
@@ -112,6 +116,16 @@ pub(crate) struct Copy {
     playbooks: Vec<Playbook>,
     /// Directories of the playbooks.
     roots: BTreeSet<PathBuf>,
+    files: Vec<CopiedFile>,
+    usage: Usage,
+}
+
+/// A file that the playbooks of such a run name.
+pub(crate) struct CopiedFile {
+    pub path: PathBuf,
+    pub variables: Variables,
+    /// False for the user's own files that the playbooks import.
+    pub has_original: bool,
 }
 
 impl Copy {
@@ -125,12 +139,24 @@ impl Copy {
         let options = SurveyOptions { overlay, extra, ..survey_options(paths.first()?) };
         let playbooks: Vec<_> =
             paths.iter().map(|path| Playbook(Survey::new([path.as_path()], &options))).collect();
+        if !playbooks.iter().any(Playbook::is_copy) {
+            return None;
+        }
+
         let roots = playbooks
             .iter()
             .flat_map(Playbook::roots)
             .chain(overlay.map(|overlay| overlay.base.clone()))
             .collect();
-        playbooks.iter().any(Playbook::is_copy).then_some(Self { playbooks, roots })
+        let files =
+            playbooks.iter().flat_map(|playbook| &playbook.0.files).map(|file| CopiedFile {
+                path: file.path.clone(),
+                variables: variables_of(file),
+                has_original: originals(file).next().is_some(),
+            });
+        let files: Vec<_> = files.collect();
+        let usage = Usage::new(files.iter().map(|file| &file.variables));
+        Some(Self { playbooks, roots, files, usage })
     }
 
     /// Returns the files that get the settings, and can change the state of the run.
@@ -170,9 +196,8 @@ impl Copy {
         self.surveyed_files().find(|file| file.path.ends_with(name)).map(|file| &*file.text)
     }
 
-    /// Returns the files that the playbooks name.
-    pub(crate) fn files(&self) -> Vec<PathBuf> {
-        self.surveyed_files().map(|file| file.path.clone()).collect()
+    pub(crate) fn files(&self) -> &[CopiedFile] {
+        &self.files
     }
 
     fn surveyed_files(&self) -> impl Iterator<Item = &SurveyedFile> {
@@ -190,16 +215,13 @@ impl Copy {
         files.iter().flatten().flat_map(originals).next().is_none()
     }
 
-    fn words(&self) -> BTreeSet<&str> {
-        self.playbooks.iter().flat_map(Playbook::words).collect()
+    pub(crate) fn used_settings(&self) -> UsedSettings {
+        let of_rehearsal = OF_REHEARSAL.into_iter().filter(|_| self.is_rehearsal());
+        self.usage.settings().into_iter().chain(OF_RUN).chain(of_rehearsal).collect()
     }
 
-    pub(crate) fn used_settings(&self) -> UsedSettings {
-        // These are used by the program itself.
-        let of_run = ["kube_groups", "notifications", "required_groups"];
-        let of_rehearsal = ["rehearse_dir", "rehearse_hooks", "rehearse_notifications"];
-        let of_rehearsal = of_rehearsal.into_iter().filter(|_| self.is_rehearsal());
-        settings_among(&self.words()).into_iter().chain(of_run).chain(of_rehearsal).collect()
+    fn is_read_by_the_program(&self, name: &str) -> bool {
+        OF_RUN.contains(&name) || OF_REHEARSAL.contains(&name) && self.is_rehearsal()
     }
 
     /// Returns whether the run begins with a rollback.
@@ -216,34 +238,23 @@ impl Copy {
     }
 
     /// Compares the playbooks with the built-in ones that they are copies of.
-    pub(crate) fn unused(&self) -> Unused {
-        let own: BTreeSet<_> = self.surveyed_files().map(|file| &*file.text).collect();
+    pub(crate) fn unused(&self) -> Unused<'_> {
         // Loading the originals takes time, and most runs have changed none of them.
-        let is_changed = !own.is_subset(&EMBEDDED.values().copied().collect());
+        let is_changed = self.surveyed_files().any(|file| !is_built_in_text(&file.text));
         let originals = self.playbooks.iter().filter(|_| is_changed).flat_map(Playbook::originals);
-        let originals = Playbook::built_in(originals);
-
-        let changed = originals.texts().filter(|text| !own.contains(text));
-        let mut words: BTreeSet<_> =
-            changed.flat_map(|text| words_in(text, true)).map(str::to_owned).collect();
-        if !words.is_empty() {
-            for name in self.words().into_iter().chain(self.used_settings()) {
-                words.remove(name);
-            }
-        }
-        Unused { words, roots: self.roots.clone() }
+        Unused { copy: self, original: Playbook::built_in(originals).usage() }
     }
 }
 
 /// The settings and the moments of hooks that a copy lacks.
-pub(crate) struct Unused {
-    words: BTreeSet<String>,
-    roots: BTreeSet<PathBuf>,
+pub(crate) struct Unused<'a> {
+    copy: &'a Copy,
+    original: Usage,
 }
 
-impl Unused {
+impl Unused<'_> {
     pub(crate) fn contains(&self, name: &str) -> bool {
-        self.words.contains(name) || self.words.contains(proof_of_use(name))
+        self.copy.usage.lacks(name, &self.original) && !self.copy.is_read_by_the_program(name)
     }
 
     pub(crate) fn settings(&self) -> UsedSettings {
@@ -252,57 +263,26 @@ impl Unused {
 
     /// Returns whether another playbook of the copy uses a setting or a moment.
     pub(crate) fn is_known_elsewhere(&self, name: &str) -> bool {
-        let mut paths =
-            self.roots.iter().flat_map(|root| builtin::names().map(|own| root.join(own)));
-        paths.any(|path| Playbook::read(&path).words().contains(proof_of_use(name)))
+        let roots = self.copy.roots.iter();
+        let mut paths = roots.flat_map(|root| builtin::names().map(|own| root.join(own)));
+        paths.any(|path| !Playbook::read(&path).usage().lacks(name, &self.original))
     }
-}
-
-/// Returns the word that shows that playbooks obey a setting. `containerd_programs` also feeds the plan, so a copy without its
-/// module would announce a change that it cannot make.
-fn proof_of_use(name: &str) -> &str {
-    if name == "containerd_programs" { "containerd_archive" } else { name }
 }
 
 /// Returns the settings that a built-in playbook uses.
 pub(crate) fn built_in_settings(name: &str) -> UsedSettings {
-    settings_among(&Playbook::built_in([name]).words())
+    Playbook::built_in([name]).usage().settings()
 }
 
-/// Returns the settings that the text of a built-in play uses.
+/// Returns the settings that a play uses. The loader reports a text that is not valid.
 pub(crate) fn settings_in(text: &str) -> UsedSettings {
-    settings_among(&words_in(text, true))
+    let document = source::load_str(text, Path::new("play")).ok();
+    Usage::new(&document.map(|document| Variables::from_document(&document, &TEMPLAR))).settings()
 }
 
-fn settings_among(words: &BTreeSet<&str>) -> UsedSettings {
-    declarations::names().filter(|name| words.contains(name)).collect()
-}
-
-/// Returns the words in the code of a file. A current file also uses the settings that feed its
-/// modules and that `kup` depends on.
-fn words_in(text: &str, is_current: bool) -> BTreeSet<&str> {
-    let is_separator = |c: char| !c.is_ascii_alphanumeric() && c != '_';
-    let code = || text.lines().filter(|line| !line.trim_start().starts_with('#'));
-    let mut words: BTreeSet<&str> = code().flat_map(|line| line.split(is_separator)).collect();
-    if !is_current {
-        return words;
-    }
-
-    let before_colons = code().flat_map(|line| line.rsplit(':').skip(1));
-    let keys: BTreeSet<_> =
-        before_colons.filter_map(|text| text.rsplit(is_separator).next()).collect();
-    let settings = declarations::get().settings();
-    let fed = settings.filter(|(_, setting)| {
-        declarations::feeds::modules(setting).any(|name| keys.contains(name))
-    });
-    words.extend(fed.map(|(name, _)| -> &str { name }));
-
-    for (part, setting) in [("kup.hook", "hooks_dir"), ("kup.node.tasks_file", "node_tasks")] {
-        if code().any(|line| line.contains(part)) {
-            words.insert(setting);
-        }
-    }
-    words
+fn variables_of(file: &SurveyedFile) -> Variables {
+    let document = file.document.as_deref();
+    document.map(|document| Variables::from_document(document, &TEMPLAR)).unwrap_or_default()
 }
 
 /// Returns the built-in files that a file is a copy of: by its marks, or else by its path in a copy.

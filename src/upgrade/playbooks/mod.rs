@@ -8,5 +8,6 @@ pub(crate) mod current;
 mod definedness;
 pub(crate) mod packages;
 pub(crate) mod replacements;
+mod usage;
 pub(super) mod variables;
 pub(crate) mod variables_file;

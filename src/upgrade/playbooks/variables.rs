@@ -16,6 +16,10 @@ pub(super) const CONDITIONS: [&str; 5] =
     ["when", "until", "failed_when", "changed_when", "rescued_when"];
 /// Keywords and modules that define variables whose names are in other files.
 const INDIRECT: [&str; 4] = ["roles", "include_role", "import_role", "include_vars"];
+/// Keywords whose value only describes a task.
+const LABELS: [&str; 2] = ["name", "tags"];
+/// Variables and functions through which a template reads a variable by its name.
+const BY_NAME: [&str; 6] = ["hostvars", "kup_play_defaults", "lookup", "q", "query", "vars"];
 
 /// A variable, with any keys after it, that a test or a filter then allows to be undefined.
 pub(super) static GUARDED: LazyLock<Option<Regex>> = LazyLock::new(|| {
@@ -34,6 +38,10 @@ pub(crate) struct Variables {
     pub optional: Vec<String>,
     /// Whether it uses roles or `include_vars`, which can define any variable.
     pub has_indirect_definitions: bool,
+    /// The modules and keywords of its plays and tasks.
+    pub keywords: Vec<String>,
+    /// Strings that can be the name of a variable: plain values, and the words in templates that look variables up by name.
+    pub names: Vec<String>,
 }
 
 #[derive(Debug)]
@@ -49,6 +57,8 @@ pub(crate) struct Reference {
     /// The variable and the keys after it, such as `kup.node.needs_drain`.
     pub path: String,
     pub span: Span,
+    /// The module or keyword that gets the value.
+    pub keyword: String,
 }
 
 impl Reference {
@@ -60,7 +70,7 @@ impl Reference {
 impl Variables {
     /// Reads a file with plays, with tasks, or with variables.
     pub(crate) fn from_document(document: &Node, templar: &Templar) -> Self {
-        let mut reader = Reader { found: Self::default(), templar };
+        let mut reader = Reader { found: Self::default(), templar, keyword: String::new() };
         match &document.value {
             Yaml::Map(_) => reader.definitions(document, false),
             _ => reader.entries(document),
@@ -70,7 +80,7 @@ impl Variables {
 
     /// Reads the value of a variable.
     pub(crate) fn from_value(value: &Node, templar: &Templar) -> Self {
-        let mut reader = Reader { found: Self::default(), templar };
+        let mut reader = Reader { found: Self::default(), templar, keyword: String::new() };
         reader.templates(value);
         reader.found
     }
@@ -79,6 +89,7 @@ impl Variables {
 struct Reader<'a> {
     found: Variables,
     templar: &'a Templar,
+    keyword: String,
 }
 
 impl Reader<'_> {
@@ -92,6 +103,8 @@ impl Reader<'_> {
 
     fn keyword(&mut self, name: &str, value: &Node) {
         self.found.has_indirect_definitions |= INDIRECT.contains(&name);
+        self.found.keywords.push(name.to_owned());
+        name.clone_into(&mut self.keyword);
         match name {
             _ if SECTIONS.contains(&name) => self.entries(value),
             _ if CONDITIONS.contains(&name) => self.conditions(value),
@@ -146,6 +159,9 @@ impl Reader<'_> {
     fn templates(&mut self, node: &Node) {
         match &node.value {
             Yaml::Str(text) if self.templar.is_template(text) => self.template(text, &node.span),
+            Yaml::Str(text) if !LABELS.contains(&&*self.keyword) => {
+                self.found.names.push(text.clone());
+            }
             Yaml::Seq(items) => items.iter().for_each(|item| self.templates(item)),
             Yaml::Map(entries) => entries.iter().for_each(|(_, value)| self.templates(value)),
             _ => {}
@@ -154,10 +170,23 @@ impl Reader<'_> {
 
     fn template(&mut self, text: &str, span: &Span) {
         // The loader reports errors of syntax. What only Python's Jinja can parse is not checked.
-        let Ok(template) = self.templar.environment().template_from_str(text) else { return };
+        let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').map(str::to_owned);
+        let Ok(template) = self.templar.environment().template_from_str(text) else {
+            return self.found.names.extend(words);
+        };
         let mut paths: Vec<_> = template.undeclared_variables(true).into_iter().collect();
         paths.sort();
-        let references = paths.into_iter().map(|path| Reference { path, span: span.clone() });
+        if paths
+            .iter()
+            .any(|path| path.split('.').next().is_some_and(|name| BY_NAME.contains(&name)))
+        {
+            self.found.names.extend(words);
+        }
+        let references = paths.into_iter().map(|path| Reference {
+            path,
+            span: span.clone(),
+            keyword: self.keyword.clone(),
+        });
         self.found.references.extend(references);
 
         let guarded = GUARDED.iter().flat_map(|pattern| pattern.captures_iter(text));

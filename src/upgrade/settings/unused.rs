@@ -27,8 +27,9 @@ impl Settings<'_> {
     ) -> Result<(), Error> {
         let unused = copy.unused();
         let mut report = |name: &str, error: Error, is_option: bool| {
-            // An inventory that is meant for newer playbooks must not stand in the way of a rollback.
-            let is_tolerated = unused.is_known_elsewhere(name) || copy.is_rollback() && !is_option;
+            // A file serves all commands, and must not stand in the way of a rollback.
+            let is_tolerated =
+                !is_option && (copy.is_rollback() || unused.is_known_elsewhere(name));
             if !is_tolerated {
                 return Err(error.with_help(HINT));
             }
@@ -41,7 +42,8 @@ impl Settings<'_> {
             let what =
                 if name == "upgrade_step" { "upgrade in two steps" } else { "apply a setting" };
             let text = format!("cannot {what}: this copy of the playbooks does not use {name}");
-            let is_option = self.prepared.manager.extra().contains_key(name);
+            let is_option = self.prepared.manager.extra().contains_key(name)
+                && !setting.value.span.path().is_file();
             report(name, error_at(&setting.value.span, text), is_option)?;
         }
         for (moment, path) in hooks.iter().filter(|(moment, _)| unused.contains(moment)) {

@@ -2,7 +2,7 @@
 //! middle of a run.
 
 use std::collections::{BTreeSet, HashSet};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::{RUN, Settings, UserSetting, at};
@@ -10,8 +10,7 @@ use crate::source::{self, Error, suggest};
 use crate::template::Layer;
 use crate::upgrade::declarations;
 use crate::upgrade::options::{ATTENDED, BARE, FROM_KUBECONFIG, IGNORED, OPERATOR_RUN};
-use crate::upgrade::playbooks::builtin::FILES;
-use crate::upgrade::playbooks::copies::has_mark;
+use crate::upgrade::playbooks::copies::CopiedFile;
 use crate::upgrade::playbooks::variables::{Reference, Variables};
 use crate::upgrade::state::schema;
 use crate::vars::node_of;
@@ -25,25 +24,31 @@ const CHECKS: [&str; 2] = ["app_checks", "bluegreen_checks"];
 const DRY_RUNS: [&str; 5] = ["check", "check_mode", "dry-run", "dry_run", "dryrun"];
 
 /// A file that the run can reach.
-struct File {
-    variables: Variables,
+struct File<'a> {
+    variables: &'a Variables,
     /// Whether it is a built-in file, or a copy of one.
     is_current: bool,
-    /// Whether it is a hook, or another file that a setting names.
-    is_hook: bool,
 }
 
 impl Settings<'_> {
     /// Checks the files of the playbooks, and those that the settings name.
     pub(super) fn check_variables(
         &self,
-        playbooks: &[PathBuf],
+        playbooks: &[CopiedFile],
         hooks: &[PathBuf],
         given: &[UserSetting],
         warnings: &mut Vec<String>,
     ) -> Result<(), Error> {
-        let playbooks = playbooks.iter().filter_map(|path| self.read(path, false));
-        let hooks = hooks.iter().filter_map(|path| self.read(path, true));
+        // The check of the files has reported those that are not valid.
+        let hooks = hooks.iter().filter_map(|path| source::load(path).ok());
+        let hooks: Vec<_> =
+            hooks.map(|hook| Variables::from_document(&hook, &self.templar)).collect();
+        let playbooks = playbooks.iter().map(|file| File {
+            variables: &file.variables,
+            is_current: file.has_original
+                && self.prepared.settings.supervisor_of(&file.path).is_some(),
+        });
+        let hooks = hooks.iter().map(|variables| File { variables, is_current: false });
         let files: Vec<_> = playbooks.chain(hooks).collect();
 
         files.iter().try_for_each(check_state)?;
@@ -53,7 +58,7 @@ impl Settings<'_> {
     }
 
     /// Reports variables on the command line that no file mentions. Files of variables can serve other playbooks too.
-    fn check_extra(&self, files: &[File], warnings: &mut Vec<String>) -> Result<(), Error> {
+    fn check_extra(&self, files: &[File<'_>], warnings: &mut Vec<String>) -> Result<(), Error> {
         let declarations = declarations::get();
         for (name, value) in &**self.prepared.manager.extra() {
             let is_known = declarations.defaults.contains_key(name)
@@ -104,19 +109,8 @@ impl Settings<'_> {
         values.any(|value| super::is_template(&value) && value.to_json().to_string().contains(name))
     }
 
-    fn read(&self, path: &Path, is_hook: bool) -> Option<File> {
-        // The loader reports files that are not valid.
-        let document = source::load(path).ok()?;
-        let variables = Variables::from_document(&document, &self.templar);
-        let is_copied = FILES.iter().any(|file| path.ends_with(&*file.path));
-        // Files of the user that the playbooks import keep their own variables.
-        let is_ours = is_copied || source::read(path).is_ok_and(|text| has_mark(&text));
-        let is_current = is_ours && self.prepared.settings.supervisor_of(path).is_some();
-        Some(File { variables, is_current, is_hook })
-    }
-
     /// Refuses the user's variables that would replace one of the playbooks'.
-    fn check_reserved(&self, files: &[File], warnings: &mut Vec<String>) -> Result<(), Error> {
+    fn check_reserved(&self, files: &[File<'_>], warnings: &mut Vec<String>) -> Result<(), Error> {
         let current = files.iter().filter(|file| file.is_current);
         let read = current.flat_map(|file| file.variables.references.iter().map(Reference::name));
         let reserved: HashSet<_> =
@@ -160,11 +154,11 @@ impl Settings<'_> {
     /// Refuses variables in the playbooks and in settings that nothing defines. Hooks can be written for other runs.
     fn check_defined(
         &self,
-        files: &[File],
+        files: &[File<'_>],
         given: &[UserSetting],
         warnings: &mut Vec<String>,
     ) -> Result<(), Error> {
-        let all = || files.iter().map(|file| &file.variables);
+        let all = || files.iter().map(|file| file.variables);
         let layers = self.user_layers();
         let mut defined: BTreeSet<&str> = BTreeSet::from(["item"]);
         defined.extend(all().flat_map(|file| &file.definitions).map(|found| &*found.name));
@@ -175,7 +169,7 @@ impl Settings<'_> {
         defined.extend([STATE, "kube_target_version"]);
         let is_uncertain = all().any(|file| file.has_indirect_definitions);
 
-        let of_playbooks = files.iter().filter(|file| file.is_current && !file.is_hook);
+        let of_playbooks = files.iter().filter(|file| file.is_current);
         let of_settings: Vec<_> =
             given.iter().filter_map(|own| self.missing_variable(own)).collect();
         for reference in
@@ -205,14 +199,12 @@ impl Settings<'_> {
         }
         let error = self.templar.render(value, &self.scope(host)).err()?;
         let references = Variables::from_value(value, &self.templar).references;
-        let path =
-            error.undefined_name.filter(|name| references.iter().any(|own| own.name() == name))?;
-        Some(Reference { path, span: value.span.clone() })
+        references.into_iter().find(|own| error.undefined_name.as_deref() == Some(own.name()))
     }
 }
 
 /// Checks the parts of `kup` that a file reads.
-fn check_state(file: &File) -> Result<(), Error> {
+fn check_state(file: &File<'_>) -> Result<(), Error> {
     for reference in file.variables.references.iter().filter(|found| found.name() == STATE) {
         schema::check(&reference.path).map_err(|unknown| {
             let help = match unknown.meant {

@@ -55,6 +55,8 @@ pub struct Survey {
 pub struct SurveyedFile {
     pub path: PathBuf,
     pub text: Arc<str>,
+    /// None if the text is not valid.
+    pub document: Option<Arc<Node>>,
     /// The files of tasks and variables that it uses.
     uses: BTreeSet<PathBuf>,
 }
@@ -168,7 +170,7 @@ impl Surveyor<'_, '_> {
     }
 
     fn finish(self) -> Survey {
-        let documents = self.documents.into_inner();
+        let mut documents = self.documents.into_inner();
         let is_playbook = |path: &PathBuf| matches!(documents.get(path), Some(Ok(document)) if document.as_seq().is_some() && !is_task_list(document));
 
         let mut uses = self.uses.into_inner();
@@ -176,6 +178,9 @@ impl Surveyor<'_, '_> {
         for file in &mut survey.files {
             file.uses = uses.remove(&file.path).unwrap_or_default();
             file.uses.retain(|path| !is_playbook(path));
+        }
+        for file in &mut survey.files {
+            file.document = documents.remove(&file.path).and_then(Result::ok).map(Arc::new);
         }
         survey
     }
@@ -214,6 +219,7 @@ impl Names for Surveyor<'_, '_> {
             let file = SurveyedFile {
                 path: normal_path.clone(),
                 text: text.clone(),
+                document: None,
                 uses: BTreeSet::new(),
             };
             self.survey.borrow_mut().files.push(file);
