@@ -1,24 +1,21 @@
 //! Exercises nodes: their hosts resolve a name and connect to Services several times in a row, and the API server reaches their
 //! kubelets. This needs no pod, so all nodes take a moment together.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Clusters, hosts};
 use crate::actions::call::on_hosts;
 use crate::actions::{Error, Session};
-use crate::kubernetes::health::{Addresses, Reach, Target};
-use crate::kubernetes::node_test::{Verdict, kubelet};
+use crate::kubernetes::health::{Addresses, Reach};
+use crate::kubernetes::node_test::{Check, Verdict, Verdicts, kubelet, sample};
 use crate::kubernetes::{Api, ApiError, Node, node};
 use kup_node::node_probe::{NodeProbe, Streak};
 
 /// Number of nodes that stand for a large cluster.
-const SAMPLE: usize = 20;
+pub(crate) const SAMPLE: usize = 20;
 /// Time for a measurement, which must not hold up a repair.
 const MEASUREMENT: Duration = Duration::from_secs(20);
-
-/// The results for one node. They have no entry for a target that was not tried.
-pub(crate) type Results = BTreeMap<Target, Streak>;
 
 /// Returns the Ready nodes that the run has hosts for, and that `--limit` selects.
 pub(crate) fn candidates<'a>(session: &Session, nodes: &'a [Node]) -> Vec<&'a str> {
@@ -32,16 +29,11 @@ pub(crate) fn candidates<'a>(session: &Session, nodes: &'a [Node]) -> Vec<&'a st
     in_service.map(Node::name).collect()
 }
 
-/// Returns all of few nodes, or else some at even distances.
-pub(crate) fn sample<'a>(nodes: &[&'a str]) -> Vec<&'a str> {
-    nodes.iter().copied().step_by(nodes.len().div_ceil(SAMPLE).max(1)).collect()
-}
-
 /// Returns what works now. A node that has not answered in time has no entry.
 pub(crate) async fn measure(session: &Session, api: &Api) -> Reach {
     let measure = async {
         let (nodes, addresses) = tokio::try_join!(node::all(api), Addresses::read(api, None))?;
-        let nodes = sample(&candidates(session, &nodes));
+        let nodes = sample(&candidates(session, &nodes), SAMPLE);
         let all = nodes.iter().map(|node| {
             tokio::time::timeout(MEASUREMENT / 2, working(session, api, node, &addresses))
         });
@@ -60,48 +52,50 @@ pub(crate) async fn measure(session: &Session, api: &Api) -> Reach {
 
     // A policy can admit only the node of the pod, and the pod is about to move.
     let all = reach.clone();
-    let is_open = |target: &Target| all.len() > 1 && all.values().all(|own| own.contains(target));
+    let is_open = |target: &Check| all.len() > 1 && all.values().all(|own| own.contains(target));
     for targets in reach.values_mut() {
         targets.retain(|target| !target.is_of_application() || is_open(target));
     }
     reach
 }
 
-/// Returns the targets that work for a node. One lost packet does not count.
+/// Returns the checks that work for a node. One lost packet does not count.
 async fn working(
     session: &Session,
     api: &Api,
     node: &str,
     addresses: &Addresses,
-) -> Option<BTreeSet<Target>> {
+) -> Option<BTreeSet<Check>> {
     let mut results = vec![exercise(session, api, node, addresses).await.ok()?];
-    if results[0].values().any(|streak| streak.error.is_some() && streak.successes > 0) {
+    if results[0].0.values().any(|verdict| matches!(verdict, Verdict::Unsteady(_))) {
         results.extend(exercise(session, api, node, addresses).await);
     }
-    let complete = results.into_iter().flatten().filter(|(_, streak)| streak.error.is_none());
-    Some(complete.map(|(target, _)| target).collect())
+    Some(results.iter().flat_map(Verdicts::working).cloned().collect())
 }
 
-/// Tries all targets for a node. An error is the reason why its host does not answer.
+/// Tries all checks for a node. An error is the reason why its host does not answer.
 pub(crate) async fn exercise(
     session: &Session,
     api: &Api,
     node: &str,
     addresses: &Addresses,
-) -> Result<Results, Error> {
+) -> Result<Verdicts, Error> {
     let remote = Clusters::from_session(session).host_of(session, node)?;
     let call = NodeProbe::reach(addresses.services.values().copied().collect(), addresses.has_dns);
     let (streaks, kubelet) = tokio::join!(hosts::ask(&remote, call), kubelet::check(api, node));
     let streaks = streaks?;
 
-    let services = addresses.services.keys().cloned().map(Target::Service);
-    let mut results: Results = services.zip(streaks.connections).collect();
-    results.extend(streaks.lookup.map(|streak| (Target::Lookup, streak)));
-    let of_kubelet = match kubelet {
-        Verdict::Works => Some(Streak { successes: 1, error: None }),
-        Verdict::Fails(reason) => Some(Streak { successes: 0, error: Some(reason) }),
-        Verdict::NotChecked(_) | Verdict::Absent(_) => None,
-    };
-    results.extend(of_kubelet.map(|streak| (Target::Kubelet, streak)));
-    Ok(results)
+    let services = addresses.services.keys().cloned().map(Check::Service);
+    let lookup = streaks.lookup.map(|streak| (Check::Lookup, streak));
+    let of_host = services.zip(streaks.connections).chain(lookup);
+    let of_host = of_host.map(|(check, streak)| (check, verdict(streak)));
+    Ok(Verdicts(of_host.chain([(Check::Kubelet, kubelet)]).collect()))
+}
+
+fn verdict(Streak { successes, error }: Streak) -> Verdict {
+    match error {
+        None => Verdict::Works,
+        Some(reason) if successes == 0 => Verdict::Fails(reason),
+        Some(reason) => Verdict::Unsteady(reason),
+    }
 }

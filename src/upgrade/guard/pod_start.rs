@@ -102,7 +102,9 @@ impl PodStart {
         }
 
         Ok(match self.start(context, api, node, image, START).await? {
-            Some(Verdict::Fails(reason)) => Some(format!("a test pod does not start: {reason}")),
+            Some(Verdict::Fails(reason) | Verdict::Unsteady(reason)) => {
+                Some(format!("a test pod does not start: {reason}"))
+            }
             Some(Verdict::Works | Verdict::NotChecked(_) | Verdict::Absent(_)) | None => None,
         })
     }

@@ -6,10 +6,11 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use crate::journal::{History, Record};
-use kup_host::module_utils::{Drained, Milestone, Part, Plan, PlannedStep};
+use crate::kubernetes::node_test::Verdict;
+use kup_host::module_utils::{Drained, Milestone, Part, Plan, PlannedStep, Topic};
 use kup_node::metadata::Reference;
 use kup_node::partial;
 
@@ -74,7 +75,29 @@ pub(super) fn complete(mut record: Record) -> Record {
         *part = part_of(module);
         *milestones = Some(derived(&key.host, module, partial::from_json(&result.clone().into())));
     }
+    if let Record::Ended { module, result, milestones: Some(milestones), .. } = &mut record
+        && module != "bluegreen_nodes"
+    {
+        let is_test =
+            |one: &mut Milestone| matches!(one, Milestone::Evidence { topic: Topic::NodeTest, .. });
+        for milestone in milestones.extract_if(.., is_test) {
+            if let Milestone::Evidence { lines, .. } = milestone {
+                result.insert("verdicts".to_owned(), verdicts(&lines));
+            }
+        }
+    }
     record
+}
+
+/// Reads the lines in which releases up to 0.6.0 have recorded a node test.
+fn verdicts(lines: &[String]) -> Json {
+    let checks = lines.iter().filter_map(|line| line.split_once(": "));
+    let verdicts = checks.map(|(check, text)| match text.strip_prefix("not checked: ") {
+        _ if text == "works" => (check, json!(Verdict::Works)),
+        Some(reason) => (check, json!(Verdict::NotChecked(reason.to_owned()))),
+        None => (check, json!(Verdict::Fails(text.to_owned()))),
+    });
+    verdicts.collect()
 }
 
 fn part_of(module: &str) -> Part {

@@ -32,6 +32,8 @@ partial::structs! {
         pub preflight: Option<Json>,
         pub phases: Json,
         pub findings: Json,
+        /// The results of a node test.
+        pub verdicts: Json,
     }
 }
 

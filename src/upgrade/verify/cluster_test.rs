@@ -9,7 +9,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, hinted,
 };
 use crate::kubernetes::daemon_sets;
-use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts};
+use crate::kubernetes::node_test::{Check, Judge, Measurement, Verdict, Verdicts, sample};
 use crate::kubernetes::patience::Patience;
 use crate::kubernetes::{Api, ApiError, Node, node};
 use crate::upgrade::cluster::node_test::{self, Checks, Extent, Tester};
@@ -116,8 +116,7 @@ impl Action for ClusterTest {
 /// Returns the first control plane node, and the first and the last worker.
 fn choose_sample<'a>(nodes: impl Iterator<Item = &'a Node>) -> impl Iterator<Item = &'a Node> {
     let (planes, workers): (Vec<_>, Vec<_>) = nodes.partition(|node| node.is_control_plane());
-    let mut workers = workers.into_iter();
-    [planes.first().copied(), workers.next(), workers.next_back()].into_iter().flatten()
+    sample(&planes, 1).into_iter().chain(sample(&workers, 2))
 }
 
 /// Measures the nodes concurrently.
@@ -195,10 +194,11 @@ async fn report(api: &Api, testers: Vec<Tester>) -> Result<Outcome, Error> {
     let measured = measure_in_service(api, &testers, Extent::Whole).await?.into_iter();
     let all: BTreeMap<_, _> = measured.map(|(name, (verdicts, _))| (name, verdicts)).collect();
 
-    // A fault of all nodes can be a policy, or an old one of the cluster.
-    let works_elsewhere =
-        |check: &Check| check.is_of_network() && all.values().any(|other| other.works(check));
-    let worse = all.iter().filter(|(_, own)| own.failed().any(|(check, _)| works_elsewhere(check)));
+    let mut judge = Judge::default();
+    all.values().for_each(|verdicts| judge.observe(verdicts));
+    let worse = all.iter().filter(|(node, own)| {
+        judge.failures(node, own).iter().any(|(check, _)| check.is_of_network())
+    });
     let worse: Vec<_> = worse.map(|(name, _)| name.as_str()).collect();
 
     let nodes: BTreeMap<_, _> =

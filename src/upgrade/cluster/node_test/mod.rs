@@ -8,6 +8,7 @@ mod tester;
 
 use std::time::Duration;
 
+use indexmap::IndexMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -22,11 +23,10 @@ use crate::actions::{
     Repeat, hinted,
 };
 use crate::kubernetes::node::{self, Stage, TEST_LABEL};
-use crate::kubernetes::node_test::{Measurement, Verdicts};
+use crate::kubernetes::node_test::{Measurement, Verdict, Verdicts};
 use crate::kubernetes::patience::Patience;
 use crate::kubernetes::{Api, Node};
 use crate::upgrade::cluster::{self, ClusterContext};
-use kup_host::module_utils::Topic;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{
     Needs, Protection, Provider, SchemaOf, Unprotected, needs_nothing, schema_of,
@@ -108,6 +108,23 @@ impl From<&Verdicts> for Checks {
     }
 }
 
+/// The results of a test, as reports read them.
+#[derive(Serialize, JsonSchema)]
+struct Tested {
+    /// After a drain, the result of each check: `works`, or a mapping from `fails`, `not_checked` or `absent` to the reason.
+    #[schemars(with = "serde_json::Map<String, serde_json::Value>")]
+    verdicts: IndexMap<String, Verdict>,
+}
+
+impl From<&Verdicts> for Tested {
+    /// Lists the failures first, and the checks that were not made last.
+    fn from(all: &Verdicts) -> Self {
+        let failed = all.failed().map(|(check, _)| check);
+        let checks = failed.chain(all.working()).chain(all.unchecked().map(|(check, _)| check));
+        Self { verdicts: checks.map(|check| (check.to_string(), all.0[check].clone())).collect() }
+    }
+}
+
 fn default_timeout() -> Number {
     Number(300)
 }
@@ -119,7 +136,8 @@ impl Action for NodeTest {
     const NEEDS: Needs<Self> = needs_nothing();
     const INTERRUPTIBLE: bool = true;
     const NAMES_CLUSTER: bool = true;
-    const RESULTS: &'static [SchemaOf] = &[schema_of::<Measured>, schema_of::<Checks>];
+    const RESULTS: &'static [SchemaOf] =
+        &[schema_of::<Measured>, schema_of::<Checks>, schema_of::<Tested>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if context.check {
@@ -197,8 +215,8 @@ impl NodeTest {
         let progress = |text: String| context.progress(text);
         let verdicts = release::test(tester, node, worked, limit, &progress).await?;
 
-        let checks =
-            Outcome::from_output(&Checks::from(&verdicts)).with_milestones([evidence(&verdicts)]);
+        let checks = Outcome::from_output(&Checks::from(&verdicts));
+        let checks = checks.with_output(&Tested::from(&verdicts));
         if verdicts.failed().next().is_none() {
             return Ok(checks.with_milestones(gaps(&verdicts)));
         }
@@ -214,18 +232,8 @@ impl NodeTest {
             "node {name} has failed its test, and {state}. This worked before, and does not now:\n{checked}";
             hint: "repair the node, and run kup-play resume; to accept it as it is, first run {}", node.acceptance()
         );
-        Err(Failure { result: checks.result, ..failure }.with_milestones(checks.milestones).into())
+        Err(Failure { result: checks.result, ..failure }.into())
     }
-}
-
-fn evidence(verdicts: &Verdicts) -> Milestone {
-    let working = verdicts.working().map(|check| format!("{check}: works"));
-    let unchecked =
-        verdicts.unchecked().map(|(check, reason)| format!("{check}: not checked: {reason}"));
-    Milestone::evidence(
-        Topic::NodeTest,
-        verdicts.failures().into_iter().chain(working).chain(unchecked),
-    )
 }
 
 /// Removes the mark of a test that the user does without.

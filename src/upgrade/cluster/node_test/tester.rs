@@ -459,7 +459,7 @@ pub(super) fn not_checked(verdicts: &Verdicts) -> Vec<String> {
     let lines = of_network.filter_map(|(check, verdict)| {
         let reason = match verdict {
             Verdict::NotChecked(reason) => reason,
-            Verdict::Fails(_) => "it did not work before either",
+            Verdict::Fails(_) | Verdict::Unsteady(_) => "it did not work before either",
             Verdict::Works | Verdict::Absent(_) => return None,
         };
         Some(format!("{check} is not checked: {reason}"))

@@ -26,7 +26,7 @@ pub use self::baseline::{Baseline, FleetPlan, Upgrade, is_record};
 use self::census::Census;
 pub use self::comparison::{Comparison, Demands};
 use self::objects::Objects;
-pub use self::reach::{Addresses, Reach, Target};
+pub use self::reach::{Addresses, Reach};
 pub(crate) use self::services::wants_no_pods;
 pub use self::survey::Survey;
 use super::fingerprint::Fingerprint;

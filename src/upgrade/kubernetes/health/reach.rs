@@ -1,11 +1,9 @@
 //! The things that a verification exercises for each node, and those that have worked before a change.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::net::SocketAddr;
 
-use serde::{Deserialize, Serialize};
-
+use crate::node_test::Check;
 use crate::service::{Port, Service, Services};
 use crate::{Api, ApiError, availability};
 
@@ -13,36 +11,8 @@ const DNS: &str = "kube-system/kube-dns";
 /// Number of the applications' Services that are measured.
 const APPLICATIONS: usize = 6;
 
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Target {
-    /// The host resolves a name with the name server of its pods.
-    Lookup,
-    /// The API server reaches the kubelet, as it does for `kubectl logs`.
-    Kubelet,
-    /// The host connects to this Service, given as `NAMESPACE/NAME`.
-    Service(String),
-}
-
-impl Target {
-    /// Returns whether a NetworkPolicy or the place of a pod can decide which nodes reach it.
-    pub fn is_of_application(&self) -> bool {
-        matches!(self, Self::Service(name) if name != availability::API_SERVICE)
-    }
-}
-
-impl fmt::Display for Target {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Lookup => f.write_str("lookups fail"),
-            Self::Kubelet => f.write_str("the API server cannot reach its kubelet"),
-            Self::Service(name) => write!(f, "connections to Service {name} fail"),
-        }
-    }
-}
-
-/// The targets that have worked, by node.
-pub type Reach = BTreeMap<String, BTreeSet<Target>>;
+/// The checks that have worked, by node.
+pub type Reach = BTreeMap<String, BTreeSet<Check>>;
 
 /// The Services that can be exercised now.
 pub struct Addresses {
@@ -71,7 +41,7 @@ impl Service {
 
 impl Addresses {
     /// Reads the Service of the API, and those of the `wanted` ones that have a ready pod. Without that list, it takes the first few.
-    pub async fn read(api: &Api, wanted: Option<&BTreeSet<Target>>) -> Result<Self, ApiError> {
+    pub async fn read(api: &Api, wanted: Option<&BTreeSet<Check>>) -> Result<Self, ApiError> {
         let (services, down) =
             tokio::try_join!(Services::list(api, None), availability::without_ready_pod(api))?;
 
@@ -82,7 +52,7 @@ impl Addresses {
             usable.partition(|(name, _)| name == availability::API_SERVICE);
         others.retain(|(name, _)| {
             !down.contains(name)
-                && wanted.is_none_or(|wanted| wanted.contains(&Target::Service(name.clone())))
+                && wanted.is_none_or(|wanted| wanted.contains(&Check::Service(name.clone())))
         });
         others.truncate(APPLICATIONS);
         Ok(Self {

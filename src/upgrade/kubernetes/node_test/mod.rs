@@ -1,6 +1,7 @@
 //! The test of a node, as far as it uses the API: its checks, the measurement from before a drain, and the test pod.
 
 pub mod equipment;
+mod judge;
 pub mod kubelet;
 pub mod plugin;
 pub mod pod;
@@ -12,10 +13,12 @@ use std::fmt;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+pub use self::judge::{Judge, sample};
+use crate::availability::API_SERVICE;
 use crate::daemon_sets::Assignment;
 use kup_host::format::Format;
 
-/// A part of the test.
+/// Something that has to work for a node, in its test or in the verification of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Check {
@@ -40,6 +43,8 @@ pub enum Check {
     ApiService,
     Lookup,
     Peer,
+    /// The host connects to this Service, given as `NAMESPACE/NAME`.
+    Service(String),
 }
 
 impl Check {
@@ -48,6 +53,21 @@ impl Check {
 
     pub fn is_of_network(&self) -> bool {
         matches!(self, Self::Forwarding | Self::Pod) || Self::PROBES.contains(self)
+    }
+
+    /// Returns whether a NetworkPolicy or the place of a pod can decide which nodes pass it.
+    pub fn is_of_application(&self) -> bool {
+        matches!(self, Self::Service(name) if name != API_SERVICE)
+    }
+
+    /// Describes a node that does not pass it.
+    pub fn failure(&self) -> String {
+        match self {
+            Self::Lookup => "lookups fail".to_owned(),
+            Self::Kubelet => "the API server cannot reach its kubelet".to_owned(),
+            Self::Service(name) => format!("connections to Service {name} fail"),
+            check => format!("{check} fails"),
+        }
     }
 }
 
@@ -66,15 +86,19 @@ impl fmt::Display for Check {
             Self::ApiService => f.write_str("the connection to the API's Service"),
             Self::Lookup => f.write_str("the lookup of a name"),
             Self::Peer => f.write_str("the connection to a pod on another node"),
+            Self::Service(name) => write!(f, "the connection to Service {name}"),
         }
     }
 }
 
 /// The result of a check, with its reason.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Verdict {
     Works,
     Fails(String),
+    /// The first of several tries in a row has worked, and a later one has failed.
+    Unsteady(String),
     /// Something forbids the check, or a means for it is missing.
     NotChecked(String),
     /// The cluster has nothing to check it with, such as a pod on another node.
@@ -84,6 +108,17 @@ pub enum Verdict {
 impl Verdict {
     pub fn from_result(result: Result<(), String>) -> Self {
         result.map_or_else(Self::Fails, |()| Self::Works)
+    }
+
+    /// Formats it as the result of a check.
+    pub fn line(&self, check: &impl fmt::Display) -> String {
+        match self {
+            Self::Works => format!("{check}: works"),
+            Self::Fails(reason) | Self::Unsteady(reason) => format!("{check}: {reason}"),
+            Self::NotChecked(reason) | Self::Absent(reason) => {
+                format!("{check}: not checked: {reason}")
+            }
+        }
     }
 }
 
@@ -107,7 +142,7 @@ impl Verdicts {
     /// Returns the checks that have failed, each with the reason.
     pub fn failed(&self) -> impl Iterator<Item = (&Check, &str)> {
         self.0.iter().filter_map(|(check, verdict)| match verdict {
-            Verdict::Fails(reason) => Some((check, reason.as_str())),
+            Verdict::Fails(reason) | Verdict::Unsteady(reason) => Some((check, reason.as_str())),
             _ => None,
         })
     }

@@ -28,13 +28,8 @@ impl Evidence {
     pub(super) fn add(&mut self, topic: Topic, host: &str, lines: &[String]) {
         let host = if matches!(topic, Topic::NodeTest | Topic::Updates) { host } else { CLUSTER };
         let known = self.0.entry(topic).or_default().entry(host.to_owned()).or_default();
-        match topic {
-            Topic::Versions => known.clear(),
-            // A later result of a check replaces the earlier one.
-            Topic::NodeTest => known.retain(|old| {
-                !lines.iter().any(|new| new.split(": ").next() == old.split(": ").next())
-            }),
-            _ => {}
+        if topic == Topic::Versions {
+            known.clear();
         }
         known.extend(lines.iter().cloned());
     }
@@ -45,11 +40,6 @@ impl Evidence {
 
     pub(super) fn has(&self, topic: Topic) -> bool {
         self.0.contains_key(&topic)
-    }
-
-    /// Returns the results of the node tests, by host.
-    pub(super) fn node_tests(&self) -> Option<&IndexMap<String, IndexSet<String>>> {
-        self.0.get(&Topic::NodeTest)
     }
 
     /// Describes the updates of the hosts in one line.

@@ -57,7 +57,7 @@ impl RunReport {
             .iter()
             .map(|pod| context! { name => pod.name.as_str(), moves => pod.describe() });
         let changed = self.coverage.touched.iter().filter(|host| *host != "*");
-        let grid = self.evidence.node_tests().and_then(|tests| TestGrid::new(tests, changed));
+        let grid = TestGrid::new(&self.node_tests, changed);
         let mut sections = self.evidence.sections();
         sections.retain(|section| section.topic != Topic::NodeTest || grid.is_none());
 

@@ -148,6 +148,8 @@ pub(crate) struct RunReport {
     own_files: Vec<String>,
     #[serde(skip_serializing_if = "Evidence::is_empty")]
     evidence: Evidence,
+    #[serde(skip)]
+    node_tests: test_grid::NodeTests,
     /// Backup of an earlier run on which this one relies.
     #[serde(skip_serializing_if = "Option::is_none")]
     earlier_backup: Option<EarlierBackup>,

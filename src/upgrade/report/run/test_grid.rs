@@ -4,7 +4,7 @@ use indexmap::{IndexMap, IndexSet};
 use serde::Serialize;
 
 use super::impact::Tone;
-use crate::kubernetes::node_test::Check;
+use crate::kubernetes::node_test::{Check, Verdict};
 use kup_host::lists::first_names;
 
 /// Number of nodes up to which each has a column. Above it, nodes with the same results share one.
@@ -26,43 +26,57 @@ struct Cell<'a> {
     reason: &'a str,
 }
 
-/// The results of a node as the journal has them, by check.
-type Results<'a> = IndexMap<&'a str, &'a str>;
+/// The results of a node, by the name of the check.
+type Results = IndexMap<String, Verdict>;
+
+/// The results of the node tests, by host.
+#[derive(Debug, Default)]
+pub(super) struct NodeTests(IndexMap<String, Results>);
+
+impl NodeTests {
+    /// Adds the results of a test. A later result of a check replaces the earlier one.
+    pub(super) fn add(&mut self, host: &str, results: Results) {
+        let known = self.0.entry(host.to_owned()).or_default();
+        known.retain(|check, _| !results.contains_key(check));
+        known.extend(results);
+    }
+
+    /// Returns the hosts, each with its results as text.
+    pub(super) fn lines(&self) -> impl Iterator<Item = (&str, Vec<String>)> {
+        self.0.iter().map(|(host, results)| {
+            (host.as_str(), results.iter().map(|(check, verdict)| verdict.line(check)).collect())
+        })
+    }
+}
 
 impl<'a> TestGrid<'a> {
-    /// Reads the lines `CHECK: RESULT` of each host. `others` are further hosts that the run has changed. Returns `None`
-    /// without such lines: a blue-green switch only counts its checks.
+    /// Returns `None` if no node was tested. `others` are further hosts that the run has changed.
     pub(super) fn new(
-        tests: &'a IndexMap<String, IndexSet<String>>,
+        tests: &'a NodeTests,
         others: impl Iterator<Item = &'a String>,
     ) -> Option<Self> {
-        let results = |lines: &'a IndexSet<String>| {
-            let pairs = lines.iter().filter(|line| !line.ends_with(" checks passed"));
-            pairs.filter_map(|line| line.split_once(": ")).collect::<Results>()
-        };
-        let mut hosts: IndexMap<&str, Results> =
-            tests.iter().map(|(host, lines)| (host.as_str(), results(lines))).collect();
+        let mut hosts: IndexMap<&str, Option<&Results>> =
+            tests.0.iter().map(|(host, results)| (host.as_str(), Some(results))).collect();
         for host in others {
             hosts.entry(host).or_default();
         }
-        let mut checks: IndexSet<_> =
-            hosts.values().flat_map(|own| own.keys().map(ToString::to_string)).collect();
+        let mut checks: IndexSet<_> = tests.0.values().flat_map(Results::keys).cloned().collect();
         if checks.is_empty() {
             return None;
         }
         // The journal lacks the checks of the network that no node has had.
         checks.extend([Check::Pod].iter().chain(&Check::PROBES).map(Check::to_string));
 
-        let mut columns: Vec<(Vec<&str>, &Results)> = Vec::new();
+        let mut columns: Vec<(Vec<&str>, Option<&Results>)> = Vec::new();
         for (host, own) in &hosts {
-            match columns.iter_mut().find(|(_, known)| hosts.len() > COLUMNS && *known == own) {
+            match columns.iter_mut().find(|(_, known)| hosts.len() > COLUMNS && known == own) {
                 Some((names, _)) => names.push(host),
-                None => columns.push((vec![host], own)),
+                None => columns.push((vec![host], *own)),
             }
         }
 
         let rows = checks.into_iter().map(|check| {
-            let results = columns.iter().map(|(_, own)| own.get(check.as_str()).copied());
+            let results = columns.iter().map(|(_, own)| (*own)?.get(&check));
             let cells = results.map(Cell::new).collect();
             (check, cells)
         });
@@ -73,14 +87,16 @@ impl<'a> TestGrid<'a> {
 }
 
 impl<'a> Cell<'a> {
-    fn new(result: Option<&'a str>) -> Self {
-        let (tone, word, reason) = match result {
-            Some("works") => (Tone::Good, "works", ""),
+    fn new(verdict: Option<&'a Verdict>) -> Self {
+        let (tone, word, reason) = match verdict {
+            Some(Verdict::Works) => (Tone::Good, "works", ""),
+            Some(Verdict::Fails(reason) | Verdict::Unsteady(reason)) => {
+                (Tone::Bad, "failed", &**reason)
+            }
+            Some(Verdict::NotChecked(reason) | Verdict::Absent(reason)) => {
+                (Tone::Warn, "not tested", &**reason)
+            }
             None => (Tone::Warn, "not tested", ""),
-            Some(text) => match text.strip_prefix("not checked: ") {
-                Some(reason) => (Tone::Warn, "not tested", reason),
-                None => (Tone::Bad, "failed", text),
-            },
         };
         Self { tone, word, reason }
     }
@@ -88,20 +104,21 @@ impl<'a> Cell<'a> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value as Json, json};
+
     use super::*;
 
-    fn tests(hosts: &[(&str, &[&str])]) -> IndexMap<String, IndexSet<String>> {
-        let lines = |lines: &[&str]| lines.iter().map(|line| (*line).to_owned()).collect();
-        hosts.iter().map(|(host, own)| ((*host).to_owned(), lines(own))).collect()
+    fn tests(hosts: Json) -> NodeTests {
+        NodeTests(serde_json::from_value(hosts).expect("verdicts"))
     }
 
     #[test]
     fn check_without_a_result_is_not_tested() {
-        let tests = tests(&[
-            ("w1", &["lookup: works", "peer: works"]),
-            ("w2", &["lookup: error: timeout"]),
-            ("w3", &["lookup: not checked: no DNS", "peer: works"]),
-        ]);
+        let tests = tests(json!({
+            "w1": {"lookup": "works", "peer": "works"},
+            "w2": {"lookup": {"fails": "error: timeout"}},
+            "w3": {"lookup": {"not_checked": "no DNS"}, "peer": "works"},
+        }));
         let others = ["w1".to_owned(), "w4".to_owned()];
 
         let grid = TestGrid::new(&tests, others.iter()).expect("a grid");
@@ -121,11 +138,10 @@ mod tests {
 
     #[test]
     fn many_nodes_with_the_same_results_share_a_column() {
-        let names: Vec<_> = (1..=20).map(|number| format!("w{number}")).collect();
-        let mut hosts: Vec<_> =
-            names.iter().map(|name| (name.as_str(), &["lookup: works"][..])).collect();
-        hosts[1].1 = &[];
-        let tests = tests(&hosts);
+        let hosts = (1..=20).map(|number| (format!("w{number}"), json!({"lookup": "works"})));
+        let mut hosts: Json = hosts.collect();
+        hosts["w2"] = json!({});
+        let tests = tests(hosts);
 
         let grid = TestGrid::new(&tests, [].iter()).expect("a grid");
 
@@ -133,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn counts_of_a_switch_are_not_taken_for_failures() {
-        assert!(TestGrid::new(&tests(&[("cp1", &["w1: 8 checks passed"])]), [].iter()).is_none());
+    fn run_without_node_tests_has_no_grid() {
+        assert!(TestGrid::new(&NodeTests::default(), ["w1".to_owned()].iter()).is_none());
     }
 }

@@ -188,6 +188,9 @@ impl Reader {
                     }
                     _ => {}
                 }
+                if let Ok(verdicts) = Deserialize::deserialize(&keys.verdicts) {
+                    self.report.node_tests.add(&key.host, verdicts);
+                }
                 for milestone in milestones.iter().flatten() {
                     self.report.changes.add(&key.host, milestone, keys.changed);
                     self.nodes.milestone(&key.host, milestone);
@@ -475,6 +478,9 @@ impl Reader {
         self.report.nodes = self.nodes.finish(now, &ended);
         if let Some(services) = &mut self.report.services {
             services.finish(now, &self.report.nodes, &self.report.phases);
+        }
+        for (host, lines) in self.report.node_tests.lines() {
+            self.report.evidence.add(Topic::NodeTest, host, &lines);
         }
         self.report.pods = self.moves.finish();
         self.report.moves = moves::count(&self.report.pods);
