@@ -1,5 +1,7 @@
 //! Module `upgrade_guard`: delays a batch until its nodes can be taken down safely.
 
+mod conditions;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,35 +9,27 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use super::control_planes::{
-    apiservers, etcd, etcd_problems, outdated_apiservers, refuse_split, slow_etcd,
-    standalone_etcd_problems,
-};
+use self::conditions::{Gate, Look};
 use super::data::Data;
-use super::new_kubelets::NewKubelets;
 use super::reason::{Kind, Limits, Reason};
-use super::workers::{availability_problem, control_plane_among, untested};
 use super::workloads::Expectation;
-use super::{addons, kured, workloads};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, hinted,
 };
+use crate::kubernetes::Api;
 use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::health::Demands;
 use crate::kubernetes::leaders::Leaders;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
-use crate::kubernetes::{Api, Node, node};
 use crate::playbook::serial;
-use crate::upgrade::cluster::proxy_sync::ProxySync;
-use crate::upgrade::cluster::{self, ClusterContext, Roles, alerts, baseline, lock, stop};
+use crate::upgrade::cluster::{self, ClusterContext, Roles, alerts, lock, stop};
 use crate::upgrade::precheck::{Ignore, Tolerated};
 use crate::upgrade::run::{Fact, ProcedureKind, Run};
 use kup_host::lists::first_clauses;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{Protection, Provider};
 use kup_host::version::Version;
-use kup_node::kubelet_status::KubeletStatus;
 
 /// Time after which the reasons for waiting are printed without `-v`.
 const SILENCE: Duration = Duration::from_secs(10);
@@ -133,20 +127,6 @@ enum Conditions {
     Etcd,
 }
 
-/// The state of one wait.
-struct Gate<'a> {
-    settings: &'a UpgradeGuard,
-    context: &'a Context,
-    api: Api,
-    conditions: Conditions,
-    planes: Vec<String>,
-    workers: Vec<String>,
-    batch: Vec<String>,
-    limit: Option<usize>,
-    kubelet: Option<Version>,
-    demands: Demands,
-}
-
 fn default_timeout() -> Number {
     Number(300)
 }
@@ -182,7 +162,7 @@ impl Action for UpgradeGuard {
                 stop::if_requested(context, &batch).await?;
             }
             let api = gate.api.clone().with_end(limits.deadline());
-            let (mut reasons, mut warnings) =
+            let Look { mut reasons, mut warnings } =
                 Box::pin(gate.look(&api, &mut leaders, &mut data)).await?;
             limits.record(&mut reasons, &mut warnings);
             if reasons.is_empty() {
@@ -239,209 +219,6 @@ impl Action for UpgradeGuard {
 
 fn describe(reasons: &[Reason]) -> String {
     first_clauses(reasons.iter().map(|reason| &reason.text), NAMED)
-}
-
-impl Gate<'_> {
-    async fn record_damage(&self) {
-        if self.settings.record_damage.0
-            && let Ok(now) = self.demands.survey(&self.api).await
-        {
-            baseline::record(self.context, &self.api, &self.demands, &now).await;
-        }
-    }
-
-    /// Waits for the nodes after an outage of the API if a drain follows, and measures them if an outage can follow. Returns whether
-    /// it has waited.
-    async fn wait_for_proxies(&self) -> Result<bool, Error> {
-        let Self { settings, context, api, .. } = self;
-        let (is_rollback, precedes_drain) = (settings.rollback.0, self.precedes_drain()?);
-        let is_upgrade = context.run().is_some_and(|run| run.procedure.is_upgrade());
-        let precedes_coredns =
-            self.conditions == Conditions::Components && (is_upgrade || is_rollback);
-        if !(precedes_drain || precedes_coredns) || context.check || api.ready().await.is_err() {
-            return Ok(false);
-        }
-
-        let roles = Roles::from_groups(context, &settings.control_planes.0, &settings.workers.0);
-        let proxies = ProxySync::with_roles(context, api, roles);
-        if precedes_drain && proxies.wait(is_rollback).await? {
-            return Ok(true);
-        }
-        if self.batch.iter().any(|host| self.planes.contains(host)) {
-            proxies.measure().await;
-        }
-        Ok(false)
-    }
-
-    /// Returns whether a drain follows. In `tasks/node.yml`, the conditions do not tell: a rollback drains after those for data.
-    fn precedes_drain(&self) -> Result<bool, Error> {
-        let step = self.context.node_step()?;
-        Ok(step.map_or(self.conditions == Conditions::Drain, |step| step.has_drain))
-    }
-
-    /// Checks all conditions once; returns the reasons for waiting, and warnings.
-    async fn look(
-        &self,
-        api: &Api,
-        leaders: &mut Leaders,
-        data: &mut Data,
-    ) -> Result<(Vec<Reason>, Vec<String>), Error> {
-        // In check mode, no earlier node was drained that the cluster would have to recover from.
-        match self.conditions {
-            Conditions::Etcd => return Ok((Box::pin(self.look_for_etcd(api)).await, Vec::new())),
-            Conditions::Data if self.context.check => return Ok(Default::default()),
-            _ if self.context.check => {
-                return Box::pin(self.look_for(Conditions::Components, api, leaders, data)).await;
-            }
-            Conditions::Data => return Ok(self.look_for_data(api, data).await),
-            _ => {}
-        }
-
-        let marked = node::marked_for_test(api).await?;
-        let conditions = match untested(&marked, &self.batch, self.limit.is_some()) {
-            // Its pods can recover only when it is back.
-            _ if self.has_held_node(&marked) => Conditions::Components,
-            Some(error) if self.conditions == Conditions::Drain => {
-                return Err(Error::failed(error));
-            }
-            _ => self.conditions,
-        };
-
-        // With the lock, kured cannot change what the other conditions find.
-        let (of_kured, unawaited) = match self.settings.rollback.0 {
-            true => (Vec::new(), kured::try_take(self.context, api).await),
-            false => (kured::take(self.context, api).await?, Vec::new()),
-        };
-        let (reasons, warnings) = Box::pin(self.look_for(conditions, api, leaders, data)).await?;
-        Ok(([of_kured, reasons].concat(), [unawaited, warnings].concat()))
-    }
-
-    /// Returns whether a node of the batch is out of service already, because it has not passed its test.
-    fn has_held_node(&self, marked: &[Node]) -> bool {
-        marked.iter().any(|node| node.is_held() && self.batch.contains(&node.metadata.name))
-    }
-
-    /// Checks databases and storage. A cluster that is down, or broken, is not waited for.
-    async fn look_for_data(&self, api: &Api, data: &mut Data) -> (Vec<Reason>, Vec<String>) {
-        if api.ready().await.is_err() {
-            return Default::default();
-        }
-        let unawaited = kured::try_take(self.context, api).await;
-        if self.has_held_node(&node::marked_for_test(api).await.unwrap_or_default()) {
-            return (Vec::new(), unawaited);
-        }
-        let (reasons, warnings) = data.of_operators().await;
-        (reasons, [unawaited, warnings].concat())
-    }
-
-    /// Checks that the cluster can do without a member whose host has no control plane. No node goes down with it.
-    async fn look_for_etcd(&self, api: &Api) -> Vec<Reason> {
-        let context = self.context;
-        let mut reasons = standalone_etcd_problems(context).await;
-        reasons
-            .extend(api.ready().await.err().map(|error| format!("the API is not ready: {error}")));
-        reasons.extend(self.alerts().await);
-        reasons.into_iter().map(Reason::safety).collect()
-    }
-
-    async fn alerts(&self) -> Vec<String> {
-        let Self { settings, context, .. } = self;
-        match settings.prometheus_url.as_ref().filter(|url| !url.0.is_empty()) {
-            Some(url) => alerts::reasons(context, &url.0, &settings.prometheus_query.0).await,
-            None => Vec::new(),
-        }
-    }
-
-    async fn look_for(
-        &self,
-        conditions: Conditions,
-        api: &Api,
-        leaders: &mut Leaders,
-        data: &mut Data,
-    ) -> Result<(Vec<Reason>, Vec<String>), Error> {
-        let new = NewKubelets::find(self.context, &self.planes).await;
-        let is_drain = conditions == Conditions::Drain;
-        let has_worker = self.batch.iter().any(|host| self.workers.contains(host));
-        let nodes = if is_drain || has_worker { node::all(api).await? } else { Vec::new() };
-        let of_drain = async {
-            if !is_drain {
-                return Ok(Vec::new());
-            }
-            let is_plane = self.batch.iter().any(|host| self.planes.contains(host));
-            let (before, ignored) = (self.demands.start.as_ref(), &self.demands.ignored);
-            let (leaders, addons, workloads, data) = tokio::join!(
-                leaders.missing(api, is_plane || new.may_be_electing),
-                addons::reasons(api, &nodes, before, ignored),
-                workloads::reasons(api, &self.demands),
-                data.reasons(&self.settings.wait_for_objects),
-            );
-            let leaders = leaders
-                .into_iter()
-                .map(|name| Reason::safety(format!("{name} does not hold its Lease yet")));
-            Ok::<Vec<_>, Error>(leaders.chain(addons?).chain(workloads?).chain(data?).collect())
-        };
-        let (safety, of_drain) = tokio::join!(self.safety(api, &new, &nodes), of_drain);
-        let (reasons, warning) = safety?;
-        let reasons = reasons.into_iter().map(Reason::safety).chain(of_drain?);
-        Ok((reasons.collect(), warning.into_iter().collect()))
-    }
-
-    /// Returns the reasons why the cluster cannot do without the batch, and a warning.
-    async fn safety(
-        &self,
-        api: &Api,
-        new: &NewKubelets,
-        nodes: &[Node],
-    ) -> Result<(Vec<String>, Option<String>), Error> {
-        let Self { settings, context, planes, workers, batch, kubelet, .. } = self;
-        let mut reasons: Vec<_> = new.reasons().collect();
-        let mut slow = None;
-        if let Some(plane) = batch.iter().find(|host| planes.contains(host)) {
-            // A rollback takes nothing away from a node that is down already, and may be what brings it back.
-            let is_down = settings.rollback.0
-                && context
-                    .call(plane, KubeletStatus::call())
-                    .await
-                    .is_ok_and(|status| status.lacks_api_server);
-            match etcd(context, plane).await {
-                Ok(Some(etcd))
-                    if is_down
-                        && !etcd
-                            .members
-                            .iter()
-                            .any(|member| member.name == *plane && member.healthy) => {}
-                Ok(Some(etcd)) => {
-                    refuse_split(context, planes, &etcd).await?;
-                    reasons.extend(etcd_problems(&etcd));
-                    // kubeadm waits for etcd, but not when only the kubelet is upgraded, or in other procedures.
-                    let is_for_kubeadm = kubelet.is_none() && settings.conditions.is_none();
-                    let is_known = context.clusters().slow_disks.lock().await.contains(plane);
-                    slow = slow_etcd(plane, &etcd).filter(|_| is_for_kubeadm && !is_known);
-                }
-                // etcd is external; the readiness of the API servers covers it.
-                Ok(None) => {}
-                Err(why) => reasons.push(why),
-            }
-            let others = planes.iter().filter(|host| *host != plane);
-            if !is_down {
-                reasons.extend(apiservers(context, api, others).await);
-            }
-        } else if !new.recent.is_empty() {
-            reasons.extend(apiservers(context, api, new.recent.iter()).await);
-        }
-        // In check mode, the API servers have not been upgraded.
-        if let Some(kubelet) = kubelet.filter(|_| !context.check) {
-            reasons.extend(outdated_apiservers(api, kubelet).await);
-        }
-        if let Some(host) = control_plane_among(nodes, workers, batch) {
-            return Err(settings.unknown_role(host));
-        }
-        let mut counted = workers.clone();
-        counted.retain(|worker| self.limit.is_some() || !settings.absent.0.contains(worker));
-        reasons.extend(availability_problem(nodes, &counted, batch, self.limit));
-        reasons.extend(self.alerts().await);
-        Ok((reasons, slow))
-    }
 }
 
 impl UpgradeGuard {
