@@ -112,7 +112,7 @@ fn is_read_only(run: &Summary) -> bool {
 /// prompt nor a host; the resumed run asks the cluster before it takes the lock.
 pub(crate) fn check_not_outdated(id: &str, history: &History, report: &RunReport) -> Result<()> {
     let fresh_command = report.fresh_start().command;
-    if let Some(outdated) = report.outdated.as_ref().filter(|outdated| outdated.is_final()) {
+    if let Some(outdated) = report.facts.outdated.as_ref().filter(|outdated| outdated.is_final()) {
         bail!(
             hinted!("cannot resume run {id}: {outdated}"; hint: "{}", outdated.hint(&fresh_command))
         );

@@ -13,7 +13,7 @@ pub(crate) fn print(id: &str, is_command: bool) {
         let run = store.run(id.to_owned())?;
         let history = run.history.as_ref().ok().context("a journal")?;
         let report = RunReport::new(&run, history);
-        if report.is_declined && !report.has_changes && report.resumed == 0 {
+        if report.facts.is_declined && !report.has_changes && report.resumed == 0 {
             store.delete(id)?;
             // The output has already said so.
             return Ok(String::new());

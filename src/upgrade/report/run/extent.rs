@@ -50,25 +50,25 @@ impl RunReport {
         }
         match self.kind {
             Kind::Rollback => return Work::Rollback,
-            Kind::Other if self.noun != "upgrade" => return Work::Other,
+            Kind::Other if self.invocation.noun != "upgrade" => return Work::Other,
             Kind::Upgrade | Kind::Other => {}
         }
-        if self.result != State::Finished && self.selection.may_upgrade() {
+        if self.result != State::Finished && self.invocation.selection.may_upgrade() {
             return Work::Upgrade;
         }
 
-        let work = &self.coverage;
+        let work = &self.facts.coverage;
         let lacks_workers = self.emulates.is_none() && work.has_left_out(&work.workers);
         let is_incomplete = lacks_workers
             || work.has_left_out(&work.control_planes)
-            || !self.selection.may_upgrade();
+            || !self.invocation.selection.may_upgrade();
         if work.touched.is_empty() && is_incomplete {
             return self.work_without_nodes();
         }
 
         let has_new_version =
             self.from != self.to || self.nodes.iter().any(|node| node.to.is_some());
-        match self.selection {
+        match self.invocation.selection {
             _ if !has_new_version && self.evidence.has(Topic::Updates) => Work::Hosts,
             Selection::All => Work::Upgrade,
             _ if lacks_workers => Work::ControlPlane,
@@ -98,8 +98,12 @@ impl RunReport {
 
     /// Returns the phase after those that the user has chosen.
     pub(super) fn next_phase(&self) -> Option<NextStep> {
-        let work = &self.coverage;
-        let name = if let Selection::Playbook { name, .. } = &self.selection { name } else { "" };
+        let work = &self.facts.coverage;
+        let name = if let Selection::Playbook { name, .. } = &self.invocation.selection {
+            name
+        } else {
+            ""
+        };
         let is_verified = self.evidence.has(Topic::Versions);
         let is_prepared =
             matches!(self.work(), Work::Backup | Work::Preparation) && self.from != self.to;
@@ -128,12 +132,12 @@ impl RunReport {
             _ => return None,
         };
 
-        let version = self.to.as_deref().or(self.requested.as_deref());
+        let version = self.to.as_deref().or(self.invocation.requested.as_deref());
         let [to, variable] = [" --to ", " -e kube_version="]
             .map(|option| version.map_or_else(String::new, |version| format!("{option}{version}")));
         // That phase has neither a precheck nor a prompt.
         let is_unchecked = phase == CONTROL_PLANE_TAG && !self.evidence.has(Topic::Findings);
-        let words = match &self.selection {
+        let words = match &self.invocation.selection {
             Selection::All => return None,
             _ if is_unchecked => {
                 let words = format!("precheck{to}");
@@ -148,6 +152,6 @@ impl RunReport {
                     + if phase == "backup" { "" } else { &variable }
             }
         };
-        Some(self.step(&(words + &self.part_options), effect))
+        Some(self.step(&(words + &self.invocation.part_options), effect))
     }
 }

@@ -56,8 +56,8 @@ impl RunReport {
             .pods
             .iter()
             .map(|pod| context! { name => pod.name.as_str(), moves => pod.describe() });
-        let changed = self.coverage.touched.iter().filter(|host| *host != "*");
-        let grid = TestGrid::new(&self.node_tests, changed);
+        let changed = self.facts.coverage.touched.iter().filter(|host| *host != "*");
+        let grid = TestGrid::new(&self.facts.node_tests, changed);
         let mut sections = self.evidence.sections();
         sections.retain(|section| section.topic != Topic::NodeTest || grid.is_none());
 

@@ -57,10 +57,10 @@ impl RunReport {
 
     /// Returns whether an upgrade or a rollback has ended before it changed a node.
     pub(super) fn has_only_prepared(&self) -> bool {
-        let is_untouched = !self.has_begun && self.nodes.is_empty();
+        let is_untouched = !self.facts.has_begun && self.nodes.is_empty();
         match self.kind {
             Kind::Upgrade => is_untouched,
-            Kind::Rollback if is_untouched && !self.changes.may_have_components => {
+            Kind::Rollback if is_untouched && !self.facts.changes.may_have_components => {
                 // The check of the downloads needs the saved package sources for a moment.
                 let lacks_downloads = self.failures().any(|task| task.part == Part::Packages);
                 let mut changes = self.tasks.iter().filter(|task| task.has_changed_cluster());
@@ -71,7 +71,7 @@ impl RunReport {
     }
 
     fn cluster_state(&self) -> Option<String> {
-        if self.outdated.is_some() {
+        if self.facts.outdated.is_some() {
             return Some("Not resumed: the cluster is not as this run has left it".to_owned());
         }
         if let Some(host) = self.api_down.as_ref().filter(|_| self.result != State::Finished) {
@@ -117,9 +117,11 @@ impl RunReport {
         let verb = if self.kind == Kind::Rollback { "rolled back" } else { "upgraded" };
         let mut parts = vec!["backups", "downloads"];
         parts.extend(
-            (!self.changes.repositories.is_empty()).then_some("the new package repository"),
+            (!self.facts.changes.repositories.is_empty()).then_some("the new package repository"),
         );
-        parts.extend(self.changes.has_edits.then_some("your edits in kubeadm's configuration"));
+        parts.extend(
+            self.facts.changes.has_edits.then_some("your edits in kubeadm's configuration"),
+        );
         format!("Nothing was {verb}: there are only {}", enumeration(&parts))
     }
 
@@ -134,7 +136,7 @@ impl RunReport {
                 && !node.is_still_cordoned
                 && !self.has_departed(&node.name)
         };
-        let (done, planned) = (self.nodes.iter().filter(is_done).count(), self.planned.len());
+        let (done, planned) = (self.nodes.iter().filter(is_done).count(), self.facts.planned.len());
         let finished =
             format!("Not complete: all planned nodes run {to}, but a later step did not finish");
 
@@ -143,7 +145,7 @@ impl RunReport {
             Some(all) if all.oldest == all.newest => {
                 format!("Not complete: all nodes run {}; {}", all.newest, self.changed())
             }
-            None if !self.changes.may_have_components => {
+            None if !self.facts.changes.may_have_components => {
                 format!("Not complete: no component has changed its version; {}", self.changed())
             }
             _ if self.is_upgrade() && planned > 0 && done >= planned => finished,
@@ -166,7 +168,7 @@ impl RunReport {
 
     /// Lists the changes in a sentence. A run without the usual ones names its last tasks that have changed something.
     fn changed(&self) -> String {
-        let Changes { repositories, packages, has_edits, .. } = &self.changes;
+        let Changes { repositories, packages, has_edits, .. } = &self.facts.changes;
         let on_hosts = |what: &str, hosts: &BTreeSet<String>| {
             (!hosts.is_empty()).then(|| format!("{what} on {}", few(hosts)))
         };

@@ -10,11 +10,11 @@ impl RunReport {
     pub(super) fn forget_departed(&mut self) {
         for departure in &self.departures {
             let is_other = |name: &String| ![&departure.host, &departure.node].contains(&name);
-            self.planned.retain(is_other);
-            self.coverage.workers.retain(is_other);
+            self.facts.planned.retain(is_other);
+            self.facts.coverage.workers.retain(is_other);
             self.left.retain(is_other);
-            self.absent.retain(is_other);
-            self.missed.retain(is_other);
+            self.facts.absent.retain(is_other);
+            self.facts.missed.retain(is_other);
         }
     }
 
@@ -72,7 +72,8 @@ impl RunReport {
             .collect();
 
         let effect = format!("upgrades {}, which the inventory has to list", few(&older));
-        (!older.is_empty())
-            .then(|| self.step(&format!("upgrade --to {wanted}{}", self.part_options), &effect))
+        (!older.is_empty()).then(|| {
+            self.step(&format!("upgrade --to {wanted}{}", self.invocation.part_options), &effect)
+        })
     }
 }

@@ -4,6 +4,7 @@ mod command;
 mod distribution;
 mod evidence;
 mod extent;
+mod facts;
 mod html;
 mod impact;
 mod junit;
@@ -33,15 +34,12 @@ use serde::{Deserialize, Serialize};
 use crate::events::Status;
 use crate::journal::{History, State, Summary};
 use crate::kubernetes::run_result::{RunResult, Work};
-use crate::upgrade::cluster::lock::Outdated;
 use crate::upgrade::cluster::membership::{Departure, Unlisted};
-use crate::upgrade::precheck::Finding;
 use crate::upgrade::procedures::REHEARSE;
 use evidence::Evidence;
-use extent::{Coverage, Selection};
+use facts::{Facts, Invocation};
 use kup_host::module_utils::{Part, Traffic, Unprotected};
 use kup_node::kubeadm::phases;
-use last_line::Changes;
 use moves::MovedPod;
 use restore::Restore;
 use services::Services;
@@ -52,7 +50,7 @@ pub(crate) use replay::events as replay;
 pub(crate) use result::Look;
 pub(super) use text::SHOWN;
 
-/// Report about a run, in the order of its journal.
+/// Report about a run, in the order of its journal. Its JSON has these fields; `facts` and `invocation` only decide its sentences.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct RunReport {
     pub id: String,
@@ -60,9 +58,6 @@ pub(crate) struct RunReport {
     pub exit_code: Option<u8>,
     /// The result of the run; `None` while it is active.
     pub outcome: Option<RunResult>,
-    /// Whether the run has stated that itself.
-    #[serde(skip)]
-    has_result: bool,
     pub operator: String,
     /// Version of kup-play that has started the run. Earlier releases have not recorded it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -74,9 +69,6 @@ pub(crate) struct RunReport {
     pub command: String,
     pub playbooks: Vec<String>,
     pub inventory: Vec<String>,
-    /// Options that the next commands need too.
-    #[serde(skip)]
-    options: String,
     pub started: String,
     pub ended: String,
     /// Time in seconds without the breaks before the run was resumed.
@@ -90,18 +82,9 @@ pub(crate) struct RunReport {
     /// Minor version that the control plane emulates after the first of two steps.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub emulates: Option<String>,
-    /// Whether the verification has found an emulation, which can be the work of an earlier run.
-    #[serde(skip)]
-    is_emulating: bool,
     /// Hosts that still lack the version after a part of an upgrade.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left: Vec<String>,
-    /// The hosts among them whose node is not Ready.
-    #[serde(skip)]
-    absent: Vec<String>,
-    /// Options of the upgrade that its next part needs too.
-    #[serde(skip)]
-    part_options: String,
     /// Version that a rollback restores, if the run has proved that it can.
     pub previous: Option<String>,
     /// Packages that a rollback could not install, by host.
@@ -111,29 +94,6 @@ pub(crate) struct RunReport {
     /// Version that an upgrade has restored itself, or tried to, and whether it has.
     pub rolled_back: Option<String>,
     pub is_restored: bool,
-    /// Host that did not work with new settings, and has its previous ones again.
-    #[serde(skip)]
-    restored_settings: Option<String>,
-    /// File with the settings from before the run.
-    #[serde(skip)]
-    previous_settings: Option<String>,
-    /// Whether the run has begun to upgrade a host.
-    #[serde(skip)]
-    pub has_begun: bool,
-    #[serde(skip)]
-    changes: Changes,
-    /// The next step that the last failure calls for.
-    #[serde(skip)]
-    remedy: Remedy,
-    /// Reason why the last resume was refused.
-    #[serde(skip)]
-    pub outdated: Option<Outdated>,
-    /// Hosts that the plan lacks.
-    #[serde(skip)]
-    missed: Vec<String>,
-    /// Command of a new run like this one, without `options`.
-    #[serde(skip)]
-    repetition: String,
     /// Whether anything was changed, on a host, in the cluster or on this machine.
     pub has_changes: bool,
     /// `None` while the run is active.
@@ -148,33 +108,9 @@ pub(crate) struct RunReport {
     own_files: Vec<String>,
     #[serde(skip_serializing_if = "Evidence::is_empty")]
     evidence: Evidence,
-    #[serde(skip)]
-    node_tests: test_grid::NodeTests,
     /// Backup of an earlier run on which this one relies.
     #[serde(skip_serializing_if = "Option::is_none")]
     earlier_backup: Option<EarlierBackup>,
-    #[serde(skip)]
-    selection: Selection,
-    /// Version as the user has written it.
-    #[serde(skip)]
-    requested: Option<String>,
-    #[serde(skip)]
-    coverage: Coverage,
-    /// Whether the run has saved the state of a host.
-    #[serde(skip)]
-    has_saved_hosts: bool,
-    /// Kind of run by its command, such as `backup`.
-    #[serde(skip)]
-    noun: String,
-    /// The user has not confirmed the plan.
-    #[serde(skip)]
-    pub is_declined: bool,
-    /// The run has stopped on request.
-    #[serde(skip)]
-    is_stopped: bool,
-    /// It has done so only to continue on another node.
-    #[serde(skip)]
-    leaves_node: bool,
     /// Host whose API server did not answer at the end of the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     api_down: Option<String>,
@@ -192,12 +128,6 @@ pub(crate) struct RunReport {
     /// The cluster whose upgrade is rehearsed.
     #[serde(skip_serializing_if = "Option::is_none")]
     original: Option<String>,
-    /// Whether a pod of the operator has run it, whose paths exist nowhere else.
-    #[serde(skip)]
-    is_of_operator: bool,
-    /// Nodes in the plan.
-    #[serde(skip)]
-    planned: BTreeSet<String>,
     /// Workers that have left the cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     departures: Vec<Departure>,
@@ -220,9 +150,6 @@ pub(crate) struct RunReport {
     /// Seconds for which earlier attempts have seen no API, in steps that ended without a measurement.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub earlier_api_outage: Option<f64>,
-    /// The findings of the last precheck.
-    #[serde(skip)]
-    findings: Vec<Finding>,
     /// Seconds without an API at the cluster's endpoint, if that is not the address of a server.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub endpoint_outage: Option<f64>,
@@ -239,12 +166,6 @@ pub(crate) struct RunReport {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unhealthy: Vec<String>,
     pub phases: Vec<Phase>,
-    /// The trials within other plays, and the verification after the last play.
-    #[serde(skip)]
-    inspections: Vec<Phase>,
-    /// Plays that have tried or verified a version.
-    #[serde(skip)]
-    proving_plays: BTreeSet<String>,
     pub tasks: Vec<Task>,
     pub notes: Vec<String>,
     /// Lines of the journal that cannot be read, and that the report therefore lacks.
@@ -253,6 +174,10 @@ pub(crate) struct RunReport {
     /// Failures of tasks that the journal has only notes about, since the run was last resumed. They are
     /// also in `tasks`.
     pub unrecorded: Vec<String>,
+    #[serde(skip)]
+    invocation: Invocation,
+    #[serde(skip)]
+    pub facts: Facts,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -262,16 +187,6 @@ pub(crate) enum Kind {
     Rollback,
     #[default]
     Other,
-}
-
-/// The way on after a failure.
-#[derive(Debug, Default)]
-enum Remedy {
-    #[default]
-    Resume,
-    /// A resumed run can also ignore these preflight checks of kubeadm.
-    IgnoreChecks(Vec<String>),
-    NewRun,
 }
 
 /// How far a run got that has ended.
@@ -379,8 +294,8 @@ impl RunReport {
         let mut report = Self::before_end(history, run.state, None);
         report.id.clone_from(&run.id);
         report.exit_code = history.code;
-        report.has_result = report.outcome.is_some();
-        if !report.has_result && !matches!(run.state, State::Running | State::Unknown) {
+        report.facts.has_result = report.outcome.is_some();
+        if !report.facts.has_result && !matches!(run.state, State::Running | State::Unknown) {
             report.outcome = Some(report.derive_result(None));
         }
         if let Some(result) = report.outcome.as_ref().filter(|result| result.end.is_success())
@@ -458,7 +373,7 @@ impl RunReport {
     }
 
     fn is_rehearsal(&self) -> bool {
-        self.noun == REHEARSE.noun || self.original.is_some()
+        self.invocation.noun == REHEARSE.noun || self.original.is_some()
     }
 
     pub(crate) fn is_upgrade(&self) -> bool {
@@ -478,12 +393,12 @@ impl RunReport {
         let active =
             self.tasks.iter().filter(|task| !matches!(task.status, Status::Ok | Status::Skipped));
         let active: BTreeSet<_> =
-            active.map(|task| &task.play).chain(&self.proving_plays).collect();
+            active.map(|task| &task.play).chain(&self.facts.proving_plays).collect();
         let plays = self.phases.iter();
         let plays =
             plays.filter(|phase| phase.span.seconds() >= 1.0 || active.contains(&phase.name));
 
-        let mut phases: Vec<_> = plays.chain(&self.inspections).collect();
+        let mut phases: Vec<_> = plays.chain(&self.facts.inspections).collect();
         phases.sort_by(|a, b| a.span.from.total_cmp(&b.span.from));
         phases
     }

@@ -1,6 +1,7 @@
 //! The commands that make sense after a run.
 
-use super::{Kind, NextStep, Remedy, RunReport};
+use super::facts::Remedy;
+use super::{Kind, NextStep, RunReport};
 use crate::journal::State;
 use crate::upgrade::lists::few;
 use crate::upgrade::options::{ignoring_checks, quoted};
@@ -9,7 +10,7 @@ impl RunReport {
     pub(super) fn next_steps(&self) -> Vec<NextStep> {
         let back = self.undo_step().filter(|_| self.result != State::Finished);
         let forward = match self.result {
-            State::Finished if self.is_rehearsal() || self.is_of_operator => Vec::new(),
+            State::Finished if self.is_rehearsal() || self.invocation.is_of_operator => Vec::new(),
             State::Finished if !self.left.is_empty() => vec![self.next_part()],
             State::Finished if self.emulation().is_some() => {
                 vec![self.step("upgrade --finish", "ends the emulation, and upgrades the nodes")]
@@ -21,8 +22,8 @@ impl RunReport {
             ),
             State::Running => return Vec::new(),
             // The operator continues its runs itself.
-            _ if self.is_of_operator => Vec::new(),
-            _ if self.outdated.is_some() => return vec![self.fresh_start()],
+            _ if self.invocation.is_of_operator => Vec::new(),
+            _ if self.facts.outdated.is_some() => return vec![self.fresh_start()],
             _ if self.has_switched_back() => return Vec::from_iter(back),
             _ if self.has_taken_back() && self.has_reconfigured_others() => {
                 return Vec::from_iter(self.settings_step());
@@ -49,7 +50,7 @@ impl RunReport {
     pub(crate) fn fresh_start(&self) -> NextStep {
         let is_rolling_back =
             self.rolled_back.is_some() && !self.is_restored && !self.is_rehearsal();
-        let words = if is_rolling_back { "rollback" } else { &self.repetition };
+        let words = if is_rolling_back { "rollback" } else { &self.invocation.repetition };
         self.step(words, "starts afresh; add its other options")
     }
 
@@ -61,26 +62,26 @@ impl RunReport {
     fn rollback_step(&self) -> Option<NextStep> {
         let is_left = self.is_upgraded()
             || self.emulation().is_some()
-            || self.kind == Kind::Upgrade && !self.changes.repositories.is_empty();
+            || self.kind == Kind::Upgrade && !self.facts.changes.repositories.is_empty();
         let previous = self.previous.as_ref().filter(|_| is_left);
         previous.map(|version| self.step("rollback", &format!("restores {version}")))
     }
 
     /// Returns the command that undoes a change of settings.
     fn settings_step(&self) -> Option<NextStep> {
-        let words = format!("reconfigure {}", quoted(self.previous_settings.as_ref()?));
+        let words = format!("reconfigure {}", quoted(self.facts.previous_settings.as_ref()?));
         Some(self.step(&words, "restores the previous settings"))
     }
 
     /// Returns the command for the nodes that a part has left out.
     fn next_part(&self) -> NextStep {
         let mut words = match &self.to {
-            Some(version) if !self.part_options.contains("--finish") => {
+            Some(version) if !self.invocation.part_options.contains("--finish") => {
                 format!("upgrade --to {version}")
             }
             _ => "upgrade".to_owned(),
         };
-        words += &self.part_options;
+        words += &self.invocation.part_options;
 
         let unlisted = self.unlisted_nodes();
         if self.left.iter().all(|node| unlisted.contains(node)) {
@@ -89,11 +90,11 @@ impl RunReport {
                 &format!("upgrades {}, which the inventory has to list", few(unlisted)),
             );
         }
-        if self.absent.len() == self.left.len() {
+        if self.facts.absent.len() == self.left.len() {
             return self.step(&words, "upgrades the rest, once it is Ready again");
         }
-        if !self.absent.is_empty() {
-            let limit: Vec<_> = self.absent.iter().map(|host| format!("!{host}")).collect();
+        if !self.facts.absent.is_empty() {
+            let limit: Vec<_> = self.facts.absent.iter().map(|host| format!("!{host}")).collect();
             words += &format!(" --limit {}", quoted(&limit.join(",")));
         }
         self.step(&words, "upgrades the rest; --limit selects another part")
@@ -101,28 +102,37 @@ impl RunReport {
 
     /// Returns the commands that continue a run that has not finished.
     fn continuations(&self) -> Vec<NextStep> {
-        if !self.missed.is_empty() {
-            let effect = format!("starts anew, once {} can be reached", self.missed.join(", "));
-            return vec![self.step(&self.repetition, &effect)];
+        if !self.facts.missed.is_empty() {
+            let effect =
+                format!("starts anew, once {} can be reached", self.facts.missed.join(", "));
+            return vec![self.step(&self.invocation.repetition, &effect)];
         }
 
         let resume = |options: &str, effect: &str| NextStep {
             command: format!("kup-play resume {}{options}", self.id),
             effect: effect.to_owned(),
         };
-        match &self.remedy {
+        match &self.facts.remedy {
             Remedy::Resume => vec![resume("", "continues")],
             Remedy::IgnoreChecks(names) => vec![
                 resume("", "continues once the cause is fixed"),
                 resume(&format!(" {}", ignoring_checks(names)), "ignores the failed checks"),
             ],
             Remedy::NewRun => {
-                vec![self.step(&self.repetition, "compares the files again, and continues")]
+                vec![
+                    self.step(
+                        &self.invocation.repetition,
+                        "compares the files again, and continues",
+                    ),
+                ]
             }
         }
     }
 
     pub(super) fn step(&self, words: &str, effect: &str) -> NextStep {
-        NextStep { command: format!("kup-play {words}{}", self.options), effect: effect.to_owned() }
+        NextStep {
+            command: format!("kup-play {words}{}", self.invocation.options),
+            effect: effect.to_owned(),
+        }
     }
 }

@@ -57,8 +57,8 @@ impl RunReport {
             State::Finished if !left.is_empty() => End::Part,
             State::Finished if self.emulation().is_some() => End::Soaking,
             State::Finished => End::Complete,
-            _ if self.is_declined => End::Declined,
-            State::Interrupted if self.is_stopped && !self.leaves_node => End::Stopped,
+            _ if self.facts.is_declined => End::Declined,
+            State::Interrupted if self.facts.is_stopped && !self.facts.leaves_node => End::Stopped,
             State::Failed if self.rolled_back.is_some() && self.is_restored => {
                 End::RolledBack(cause())
             }
@@ -77,7 +77,7 @@ impl RunReport {
     }
 
     pub(crate) fn has_touched_nodes(&self) -> bool {
-        self.has_begun || !self.nodes.is_empty()
+        self.facts.has_begun || !self.nodes.is_empty()
     }
 
     /// Returns the first failure for people who cannot read the journal. A command line can have a secret.

@@ -75,7 +75,7 @@ impl RunReport {
                 let more = lines.len() - cause;
                 line("", &format!("… {more} more lines: kup-play report {}", self.id));
             }
-            let earlier = self.findings.iter().filter(|finding| !finding.stops());
+            let earlier = self.facts.findings.iter().filter(|finding| !finding.stops());
             let related = earlier.filter(|finding| {
                 tasks.iter().any(|task| finding.concerns(&task.host, &task.message))
             });
@@ -142,7 +142,7 @@ impl RunReport {
             line(if index == 0 { "DNS" } else { "" }, text);
         }
         if let Some(backup) = self.backups.last() {
-            let is_export = backup.sha256.is_none() && !self.has_saved_hosts;
+            let is_export = backup.sha256.is_none() && !self.facts.has_saved_hosts;
             line(if is_export { "export" } else { "backup" }, &backup.directory);
         } else if let Some(backup) = &self.earlier_backup {
             line("backup", &format!("{}, from {}", backup.directory, backup.at));
@@ -343,7 +343,8 @@ impl RunReport {
         if let Some(from) = self.from.as_ref().filter(|_| self.is_upgrade()) {
             line += &format!(" from {from}");
         }
-        let is_about_cluster = self.is_about_cluster() || !matches!(&*self.noun, "" | "run");
+        let is_about_cluster =
+            self.is_about_cluster() || !matches!(&*self.invocation.noun, "" | "run");
         if let Some(cluster) = self.cluster.as_ref().filter(|_| is_about_cluster) {
             line += &format!(", cluster {cluster}");
         }
@@ -376,14 +377,14 @@ impl RunReport {
         let what = match self.work().noun() {
             Some(_) if self.kind == Kind::Rollback && !self.only.is_empty() => &workers,
             Some(noun) => noun,
-            None if self.noun.is_empty() => "run",
-            None => &self.noun,
+            None if self.invocation.noun.is_empty() => "run",
+            None => &self.invocation.noun,
         };
         // The inventory of a switch has two clusters.
         let cluster = self
             .cluster
             .iter()
-            .filter(|_| self.noun != BLUEGREEN.noun)
+            .filter(|_| self.invocation.noun != BLUEGREEN.noun)
             .map(|name| format!(" of cluster {name}"));
         format!("{what}{}{}", cluster.collect::<String>(), self.versions())
     }
@@ -473,7 +474,7 @@ impl RunReport {
     /// Describes the health for the summary, each line with a label.
     fn health_lines(&self) -> Vec<(&'static str, String)> {
         let mut lines = self.unhealthy_lines(SHOWN);
-        let is_unknown = |result: &RunResult| result.reached.is_none() && self.has_result;
+        let is_unknown = |result: &RunResult| result.reached.is_none() && self.facts.has_result;
         if self.has_touched_nodes() && self.outcome.as_ref().is_some_and(is_unknown) {
             lines.push(("health", "not verified".to_owned()));
         }
@@ -508,18 +509,18 @@ impl RunReport {
 impl RunReport {
     /// Returns the version that the control plane emulates after this run.
     pub(super) fn emulation(&self) -> Option<&str> {
-        let is_reached = self.is_upgraded() || self.is_emulating && self.work().is_upgrade();
+        let is_reached = self.is_upgraded() || self.facts.is_emulating && self.work().is_upgrade();
         self.emulates.as_deref().filter(|_| self.result == State::Finished && is_reached)
     }
 
     /// Returns whether the run has ended because a node did not work with new settings. A resumed run would end there again.
     pub(super) fn has_taken_back(&self) -> bool {
-        self.result == State::Failed && self.restored_settings.is_some()
+        self.result == State::Failed && self.facts.restored_settings.is_some()
     }
 
     /// Returns whether other nodes have got the settings before the one that did not work with them.
     pub(super) fn has_reconfigured_others(&self) -> bool {
-        let is_restored = |task: &&Task| self.restored_settings.as_ref() == Some(&task.host);
+        let is_restored = |task: &&Task| self.facts.restored_settings.as_ref() == Some(&task.host);
         let Some(last) = self.tasks.iter().rfind(is_restored) else { return false };
         let mut others = self.tasks.iter().filter(|task| !is_restored(task));
         others.any(|task| task.play == last.play && task.status == Status::Changed)
@@ -527,7 +528,7 @@ impl RunReport {
 
     /// Returns whether the run has begun to upgrade a host.
     pub(super) fn is_upgraded(&self) -> bool {
-        self.kind == Kind::Upgrade && self.has_begun
+        self.kind == Kind::Upgrade && self.facts.has_begun
     }
 }
 

@@ -1,8 +1,10 @@
 //! Reads the milestones that concern the whole run.
 
 use super::{Reader, to_seconds};
+use crate::upgrade::report::run::extent::Coverage;
+use crate::upgrade::report::run::facts::Remedy;
 use crate::upgrade::report::run::nodes::Nodes;
-use crate::upgrade::report::run::{Backup, Coverage, EarlierBackup, Kind, Remedy};
+use crate::upgrade::report::run::{Backup, EarlierBackup, Kind};
 use kup_host::module_utils::Milestone;
 
 impl Reader {
@@ -15,7 +17,7 @@ impl Reader {
                 // A rehearsal has installed its cluster before.
                 if report.to.is_none() {
                     self.nodes = Nodes::default();
-                    report.coverage = Coverage::default();
+                    report.facts.coverage = Coverage::default();
                 }
                 report.from = report.from.take().or_else(|| current.clone());
                 report.to = steps.last().cloned().or(report.to.take());
@@ -29,8 +31,8 @@ impl Reader {
                 report.only.clone_from(only);
             }
             Milestone::Work { control_planes, workers } => {
-                report.coverage.control_planes.clone_from(control_planes);
-                report.coverage.workers.clone_from(workers);
+                report.facts.coverage.control_planes.clone_from(control_planes);
+                report.facts.coverage.workers.clone_from(workers);
             }
             Milestone::Evidence { topic, lines } => report.evidence.add(*topic, host, lines),
             Milestone::EarlierBackup { directory, at } => {
@@ -41,22 +43,23 @@ impl Reader {
                 report.etcd_restore.taken = (!taken.is_empty()).then(|| to_seconds(taken));
                 report.etcd_restore.losses.clone_from(losses);
             }
-            Milestone::Saved { .. } => report.has_saved_hosts = true,
-            Milestone::NodeBack { .. } => report.coverage.touched.extend([host.to_owned()]),
+            Milestone::Saved { .. } => report.facts.has_saved_hosts = true,
+            Milestone::NodeBack { .. } => report.facts.coverage.touched.extend([host.to_owned()]),
             Milestone::Traffic(traffic) => report.traffic = Some(traffic.clone()),
             Milestone::Original { description } => report.original = Some(description.clone()),
-            Milestone::Emulating => report.is_emulating = true,
-            Milestone::Stopped => report.is_stopped = true,
-            Milestone::LeavesNode => report.leaves_node = true,
+            Milestone::Emulating => report.facts.is_emulating = true,
+            Milestone::Stopped => report.facts.is_stopped = true,
+            Milestone::LeavesNode => report.facts.leaves_node = true,
             Milestone::ApiDown => report.api_down = Some(host.to_owned()),
             Milestone::FinalBackup { directory } => report.final_backup = Some(directory.clone()),
             Milestone::Left { hosts, absent } => {
                 report.left.clone_from(hosts);
-                report.absent.clone_from(absent);
+                report.facts.absent.clone_from(absent);
             }
-            Milestone::Declined => report.is_declined = true,
+            Milestone::Declined => report.facts.is_declined = true,
             Milestone::Plan(plan) => {
-                report.planned = plan.steps.iter().flat_map(|step| step.nodes.clone()).collect();
+                report.facts.planned =
+                    plan.steps.iter().flat_map(|step| step.nodes.clone()).collect();
                 for finding in &plan.ignored {
                     if !report.ignored.contains(finding) {
                         report.ignored.push(finding.clone());
@@ -66,14 +69,16 @@ impl Reader {
             Milestone::Unprotected(unprotected) if !report.unprotected.contains(unprotected) => {
                 report.unprotected.push(unprotected.clone());
             }
-            Milestone::SettingsRestored => report.restored_settings = Some(host.to_owned()),
-            Milestone::SettingsSaved { path } => report.previous_settings = Some(path.clone()),
-            Milestone::Begun => report.has_begun = true,
-            Milestone::FailedChecks { names } => {
-                report.remedy = Remedy::IgnoreChecks(names.clone());
+            Milestone::SettingsRestored => report.facts.restored_settings = Some(host.to_owned()),
+            Milestone::SettingsSaved { path } => {
+                report.facts.previous_settings = Some(path.clone());
             }
-            Milestone::Missed { hosts } => report.missed.clone_from(hosts),
-            Milestone::NewRunNeeded => report.remedy = Remedy::NewRun,
+            Milestone::Begun => report.facts.has_begun = true,
+            Milestone::FailedChecks { names } => {
+                report.facts.remedy = Remedy::IgnoreChecks(names.clone());
+            }
+            Milestone::Missed { hosts } => report.facts.missed.clone_from(hosts),
+            Milestone::NewRunNeeded => report.facts.remedy = Remedy::NewRun,
             Milestone::Drained(drained) => self.moves.drained(drained),
             Milestone::Backup { directory, sha256, revision } => {
                 // The objects of the cluster are in the same directory as its snapshot.

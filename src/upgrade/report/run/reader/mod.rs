@@ -9,10 +9,11 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use self::clock::Clock;
+use super::facts::Remedy;
 use super::moves::{self, Moves};
 use super::nodes::Nodes;
 use super::rollback::Rollback;
-use super::{Kind, Phase, Remedy, RunReport, Span, Task, command, text};
+use super::{Kind, Phase, RunReport, Span, Task, command, text};
 use crate::events::Status;
 use crate::events::UNHEALTHY;
 use crate::journal::{self, History, Interruption, Key, NotedFailure, Record, Start, State};
@@ -55,7 +56,7 @@ pub(super) fn read(history: &History, state: State, error: Option<&str>) -> RunR
     let mut report = reader.finish();
     if let Some(start) = &history.start {
         let chosen = report.to.as_deref().filter(|_| report.is_upgrade() && !report.is_rehearsal());
-        report.repetition = command::repetition(start, chosen);
+        report.invocation.repetition = command::repetition(start, chosen);
     }
     report
 }
@@ -104,8 +105,10 @@ impl Reader {
             Record::Resumed { at, variables, .. } => {
                 let common = serde_json::json!({"extra_vars": variables.extra_vars});
                 let options = crate::upgrade::options::repeated_options(&common);
-                if !self.report.is_of_operator && !self.report.options.contains(&options) {
-                    self.report.options += &options;
+                if !self.report.invocation.is_of_operator
+                    && !self.report.invocation.options.contains(&options)
+                {
+                    self.report.invocation.options += &options;
                 }
                 if let Some(services) = &mut self.report.services {
                     services.end_watch(self.clock.now);
@@ -125,15 +128,15 @@ impl Reader {
                 self.report.tasks.iter_mut().for_each(|task| task.overcome = true);
                 self.open.values_mut().for_each(|open| open.cause = Cause::default());
                 self.report.unrecorded.clear();
-                self.report.is_declined = false;
+                self.report.facts.is_declined = false;
                 // The reason of a stop, and its advice, have expired.
-                if self.report.is_stopped {
+                if self.report.facts.is_stopped {
                     self.report.notes.pop();
                 }
-                (self.report.is_stopped, self.report.leaves_node) = (false, false);
+                (self.report.facts.is_stopped, self.report.facts.leaves_node) = (false, false);
                 self.report.api_down = None;
-                self.report.remedy = Remedy::Resume;
-                self.report.outdated = None;
+                self.report.facts.remedy = Remedy::Resume;
+                self.report.facts.outdated = None;
             }
             Record::Play { at, name, hosts } => {
                 let now = self.clock.at(at);
@@ -168,7 +171,7 @@ impl Reader {
                 } else if *part == Part::Kubernetes && !keys.skipped {
                     open.phases = Vec::deserialize(&keys.phases).unwrap_or_default();
                     self.nodes.restarted(&key.host);
-                    self.report.coverage.touched.insert(key.host.clone());
+                    self.report.facts.coverage.touched.insert(key.host.clone());
                 }
                 self.report.has_changes |= keys.changed;
                 if *part == Part::Backup && result.contains_key(BUMPED) {
@@ -189,10 +192,10 @@ impl Reader {
                     _ => {}
                 }
                 if let Ok(verdicts) = Deserialize::deserialize(&keys.verdicts) {
-                    self.report.node_tests.add(&key.host, verdicts);
+                    self.report.facts.node_tests.add(&key.host, verdicts);
                 }
                 for milestone in milestones.iter().flatten() {
-                    self.report.changes.add(&key.host, milestone, keys.changed);
+                    self.report.facts.changes.add(&key.host, milestone, keys.changed);
                     self.nodes.milestone(&key.host, milestone);
                     self.rollback.milestone(&key.host, milestone);
                     if let Milestone::ApiOutage { seconds, endpoint, is_unmeasured } = milestone {
@@ -209,7 +212,8 @@ impl Reader {
                         }
                     }
                     if matches!(milestone, Milestone::Evidence { topic: Topic::Findings, .. }) {
-                        self.report.findings = Vec::deserialize(&keys.findings).unwrap_or_default();
+                        self.report.facts.findings =
+                            Vec::deserialize(&keys.findings).unwrap_or_default();
                     }
                     self.inspection(key, milestone, span);
                     self.milestone(&key.host, milestone);
@@ -260,7 +264,7 @@ impl Reader {
             }
             Record::Note { at, data: data @ Some(_), .. } => {
                 if let Some(outdated) = Outdated::from_note(data.as_ref()) {
-                    self.report.outdated = Some(outdated);
+                    self.report.facts.outdated = Some(outdated);
                 }
                 let now = self.clock.at(at);
                 match Fact::from_note(data.as_ref()) {
@@ -326,10 +330,10 @@ impl Reader {
         match milestone {
             Milestone::Evidence { topic: Topic::Trial, .. } if self.play != TRIAL => {
                 let hosts = vec![self.host(key)];
-                self.report.inspections.push(Phase { name: TRIAL.to_owned(), hosts, span });
+                self.report.facts.inspections.push(Phase { name: TRIAL.to_owned(), hosts, span });
             }
             Milestone::Evidence { topic: Topic::Trial | Topic::Versions, .. } => {
-                self.report.proving_plays.insert(self.play.clone());
+                self.report.facts.proving_plays.insert(self.play.clone());
             }
             _ => {}
         }
@@ -346,7 +350,7 @@ impl Reader {
         self.end_phase(from);
         self.has_verified = true;
         let span = Span { from, to: now };
-        self.report.inspections.push(Phase {
+        self.report.facts.inspections.push(Phase {
             name: FINAL_VERIFICATION.to_owned(),
             hosts: Vec::new(),
             span,
@@ -392,10 +396,10 @@ impl Reader {
         self.report.operator.clone_from(&start.operator);
         self.report.release.clone_from(&start.release);
         self.report.command = command::command(start);
-        self.report.part_options = command::part_options(start);
-        self.report.selection = command::selection(start);
-        self.report.requested = command::target(start);
-        self.report.noun = command::noun(start);
+        self.report.invocation.part_options = command::part_options(start);
+        self.report.invocation.selection = command::selection(start);
+        self.report.invocation.requested = command::target(start);
+        self.report.invocation.noun = command::noun(start);
         self.report.cluster = Some(start.cluster.clone()).filter(|name| !name.is_empty());
         self.report.started = to_seconds(&start.at);
         self.report.playbooks =
@@ -403,10 +407,11 @@ impl Reader {
         // The journal has the variables apart from the other options, without secrets.
         let mut common = start.options["common"].as_object().cloned().unwrap_or_default();
         common.insert("extra_vars".to_owned(), start.extra_vars.clone().into());
-        self.report.options = crate::upgrade::options::repeated_options(&common.into());
-        self.report.is_of_operator = command::is_of_operator(start);
-        if self.report.is_of_operator {
-            " -i INVENTORY -e backup_root=VOLUME/backups".clone_into(&mut self.report.options);
+        self.report.invocation.options = crate::upgrade::options::repeated_options(&common.into());
+        self.report.invocation.is_of_operator = command::is_of_operator(start);
+        if self.report.invocation.is_of_operator {
+            " -i INVENTORY -e backup_root=VOLUME/backups"
+                .clone_into(&mut self.report.invocation.options);
         }
         let options = command::options(start);
         self.report.inventory = options.common.inventory;
@@ -468,7 +473,7 @@ impl Reader {
             let host = "*".to_owned();
             failures.push(self.noted_failure(NotedFailure { task, host, message }, now));
         }
-        if self.report.is_stopped {
+        if self.report.facts.is_stopped {
             let has_stopped = |task: &Task| task.message == Interruption::User.to_string();
             failures.retain(|task| !has_stopped(task));
             self.report.tasks.retain(|task| !has_stopped(task));
@@ -479,7 +484,7 @@ impl Reader {
         if let Some(services) = &mut self.report.services {
             services.finish(now, &self.report.nodes, &self.report.phases);
         }
-        for (host, lines) in self.report.node_tests.lines() {
+        for (host, lines) in self.report.facts.node_tests.lines() {
             self.report.evidence.add(Topic::NodeTest, host, &lines);
         }
         self.report.pods = self.moves.finish();
@@ -491,7 +496,7 @@ impl Reader {
         let ran = self.report.tasks.iter().filter(|task| task.status != Status::Skipped);
         let mut parts =
             modules.map(|module| module.declaration.part).chain(ran.map(|task| task.part));
-        self.report.changes.may_have_components = parts.any(|part| part == Part::Kubernetes);
+        self.report.facts.changes.may_have_components = parts.any(|part| part == Part::Kubernetes);
         if let Some((version, missing)) = self.rollback.next() {
             self.report.previous = Some(version).filter(|_| missing.is_empty());
             self.report.not_restorable = missing;
