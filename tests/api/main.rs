@@ -49,6 +49,7 @@ mod projects;
 mod proxies;
 mod recreation;
 mod repairs;
+mod replays;
 mod restore;
 mod resumes;
 mod reverts;
