@@ -63,6 +63,7 @@ mod stateful_sets;
 mod steering;
 #[path = "../support/mod.rs"]
 mod support;
+mod unknowns;
 mod upgrades;
 mod verification;
 mod waves;

@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use super::{Clusters, hosts};
 use crate::actions::call::on_hosts;
-use crate::actions::{Error, Session};
+use crate::actions::{Context, Error, Milestone, Session};
 use crate::kubernetes::health::{Addresses, Reach};
 use crate::kubernetes::node_test::{Check, Verdict, Verdicts, kubelet, sample};
 use crate::kubernetes::{Api, ApiError, Node, node};
+use kup_host::module_utils::Unprotected;
 use kup_node::node_probe::{NodeProbe, Streak};
 
 /// Number of nodes that stand for a large cluster.
@@ -29,8 +30,9 @@ pub(crate) fn candidates<'a>(session: &Session, nodes: &'a [Node]) -> Vec<&'a st
     in_service.map(Node::name).collect()
 }
 
-/// Returns what works now. A node that has not answered in time has no entry.
-pub(crate) async fn measure(session: &Session, api: &Api) -> Reach {
+/// Returns what works now. A node that has not answered in time has no entry. If nothing can be measured, the summary says so.
+pub(crate) async fn measure(context: &Context, api: &Api) -> Reach {
+    let session = &*context.session;
     let measure = async {
         let (nodes, addresses) = tokio::try_join!(node::all(api), Addresses::read(api, None))?;
         let nodes = sample(&candidates(session, &nodes), SAMPLE);
@@ -44,11 +46,17 @@ pub(crate) async fn measure(session: &Session, api: &Api) -> Reach {
                 .collect(),
         )
     };
-    let mut reach = tokio::time::timeout(MEASUREMENT, measure)
-        .await
-        .ok()
-        .and_then(Result::ok)
-        .unwrap_or_default();
+    let measured = tokio::time::timeout(MEASUREMENT, measure).await;
+    let measured =
+        measured.unwrap_or_else(|_| Err(ApiError::Other("it has taken too long".to_owned())));
+    let mut reach = measured.unwrap_or_else(|error| {
+        context.reach(Milestone::Unprotected(Unprotected {
+            protection: "measurement of the network before the changes".to_owned(),
+            is_waived: false,
+            reason: error.to_string(),
+        }));
+        Reach::new()
+    });
 
     // A policy can admit only the node of the pod, and the pod is about to move.
     let all = reach.clone();

@@ -32,8 +32,12 @@ pub(super) async fn take(context: &Context, api: &Api) -> Result<Vec<Reason>, Ap
 
 /// Tries the same once, for a repair, which does not wait for kured. Returns warnings.
 pub(super) async fn try_take(context: &Context, api: &Api) -> Vec<String> {
-    let reasons = take(context, &api.clone().with_patience(ATTEMPT)).await.unwrap_or_default();
-    reasons.into_iter().map(|reason| reason.text).collect()
+    match take(context, &api.clone().with_patience(ATTEMPT)).await {
+        Ok(reasons) => reasons.into_iter().map(|reason| reason.text).collect(),
+        Err(error) => {
+            vec![format!("cannot find out whether kured is about to reboot a node: {error}")]
+        }
+    }
 }
 
 fn reason(lock: &Lock, holders: &[String]) -> Reason {

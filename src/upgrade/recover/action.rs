@@ -91,7 +91,7 @@ impl Action for RecoveryPlan {
         };
         let planes: Vec<_> =
             world.control_plane_surveys().map(|(host, _)| host.to_owned()).collect();
-        if let Some(reason) = manifests::against_recovery(context, &planes).await {
+        if let Some(reason) = manifests::against_recovery(context, &planes).await? {
             return Err(refuse(&reason));
         }
         let mut recovery = Recovery::new(&world).map_err(|refusal| refuse(&refusal))?;

@@ -13,8 +13,9 @@ use crate::actions::call::on_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, hinted,
 };
+use crate::events::Event;
 use crate::upgrade::cluster;
-use crate::upgrade::edits::edit_plan;
+use crate::upgrade::edits::{Maps, edit_plan};
 use crate::upgrade::precheck::few;
 use kup_host::module_utils::args::{Flag, Number, Text};
 use kup_host::module_utils::{Milestone, SchemaOf, schema_of};
@@ -187,7 +188,14 @@ impl Valid {
 /// Returns the part of the `ClusterConfiguration` that certificates depend on.
 async fn configuration(context: &Context) -> Result<Json, Error> {
     let maps = edit_plan::read_maps(&cluster::api(context).await?).await;
-    let cluster = maps.ok().and_then(Result::ok).unwrap_or_default().configuration.cluster;
+    // A renewal also has to work without the API.
+    let maps = maps.unwrap_or_else(|error| Err(error.to_string())).unwrap_or_else(|reason| {
+        let text =
+            format!("the certificates get kubeadm's default validity and algorithm: {reason}");
+        context.session.events.emit(Event::Warning { text });
+        Maps::default()
+    });
+    let cluster = maps.configuration.cluster;
     Ok(FIELDS.into_iter().map(|field| (field, cluster[field].clone())).collect())
 }
 

@@ -101,8 +101,14 @@ impl Action for ControlPlaneJoin {
         context.progress(format!("running kubeadm join on {host}"));
         let mut others = Vec::new();
         for other in cluster::control_plane_names(context).iter().filter(|other| *other != host) {
-            let described = context.call(other, JoinHost::describe(patches())).await;
-            others.extend(described.ok().map(|description| description.patches));
+            match context.call(other, JoinHost::describe(patches())).await {
+                Ok(description) => others.push(description.patches),
+                // It can be lost too, and wait for its own replacement.
+                Err(error) => context.urgent(format!(
+                    "{host} may lack edits of the other control plane nodes: cannot read those of {other}: {}",
+                    error.message()
+                )),
+            }
         }
         let address = self.peer_url.0.split_once("://").and_then(|(_, rest)| rest.rsplit_once(':'));
         let address = address.map(|(address, _)| address.trim_matches(['[', ']']).to_owned());

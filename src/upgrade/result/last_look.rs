@@ -95,9 +95,12 @@ async fn look(
 ) -> Result<LastLook, ApiError> {
     let clusters = Clusters::from_session(session);
     let run = clusters.run();
-    let stored = match clusters.baseline.load(api, &run).await {
+    let stored = clusters.baseline.load(api, &run).await;
+    // A baseline that cannot be read must not be replaced.
+    let stores = role.stores && stored.is_ok();
+    let stored = match stored {
         Err(error) if !run.procedure.demands_repairs() => {
-            tracing::debug!(%error, "cannot read the baseline");
+            baseline::warn_unless_stored(session, Err(error));
             None
         }
         stored => stored?,
@@ -137,7 +140,7 @@ async fn look(
     let nodes = listed_nodes(session, api, &survey).await?;
     let misplaced = verification.misplaced_nodes(&survey.nodes).await?;
 
-    if role.stores {
+    if stores {
         let stored = renew(api, &demands, &survey, &comparison, nodes.range(), role).await;
         baseline::warn_unless_stored(session, stored);
     }

@@ -10,6 +10,7 @@ use serde_json::json;
 
 use self::last_look::{LastLook, Role};
 use crate::actions::{Conclusion, Session};
+use crate::events::Event;
 use crate::journal::{State, Store};
 use crate::kubernetes::run_result::{End, Work};
 use crate::upgrade::cluster::{Clusters, Ending};
@@ -48,11 +49,16 @@ impl ProcedureEnd {
         }
         let report = report(clusters, code, error).await;
 
-        let role = role(clusters, report.as_ref(), code);
+        if let Err(error) = &report {
+            let text = format!("cannot read the journal for the result of the run: {error}");
+            session.events.emit(Event::Warning { text });
+        }
+
+        let role = role(clusters, &report, code);
         let LastLook { look, failure } =
             Box::pin(last_look::take(&self.variables, session, role)).await;
         let failure = vanished.or(failure);
-        let Some(report) = report else { return Conclusion { failure, result: None } };
+        let Ok(Some(report)) = report else { return Conclusion { failure, result: None } };
 
         let mut result = report.derive_result(look);
         let mut public_cause = report.public_failure();
@@ -67,14 +73,17 @@ impl ProcedureEnd {
     }
 }
 
-fn role(clusters: &Clusters, report: Option<&RunReport>, code: u8) -> Role {
+/// A run whose journal cannot be read counts as one that has done all its work.
+fn role(clusters: &Clusters, report: &anyhow::Result<Option<RunReport>>, code: u8) -> Role {
     let run = clusters.run();
+    let is_unknown = report.is_err();
+    let report = report.iter().flatten().next();
     let work = report.map_or(Work::Other, RunReport::work);
-    let installs = work.is_upgrade() || work == Work::Hosts;
+    let installs = is_unknown || work.is_upgrade() || work == Work::Hosts;
     let demands_repairs = installs && run.procedure.target().is_some() || run.has_verified;
     let has_touched =
         report.is_some_and(|report| report.has_touched_nodes() || !report.api_outages.is_empty());
-    let has_disturbed = run.has_compared || run.is_restored || has_touched;
+    let has_disturbed = run.has_compared || run.is_restored || has_touched || is_unknown;
     Role {
         has_succeeded: code == 0,
         decides: code == 0 && (demands_repairs || has_disturbed),
@@ -86,12 +95,15 @@ fn role(clusters: &Clusters, report: Option<&RunReport>, code: u8) -> Role {
     }
 }
 
-/// Returns the report of the run so far.
-async fn report(clusters: &Clusters, code: u8, error: Option<&str>) -> Option<RunReport> {
-    let journal = clusters.guard.journal()?;
-    journal.flush().await.ok()?;
+/// Returns the report of the run so far; `None` if the run has no journal.
+async fn report(
+    clusters: &Clusters,
+    code: u8,
+    error: Option<&str>,
+) -> anyhow::Result<Option<RunReport>> {
+    let Some(journal) = clusters.guard.journal() else { return Ok(None) };
+    journal.flush().await.map_err(anyhow::Error::msg)?;
 
-    let run = Store::find().ok()?.run(journal.id().to_owned()).ok()?;
-    let history = run.history.as_ref().ok()?;
-    Some(RunReport::before_end(history, State::from_code(Some(code)), error))
+    let history = Store::find()?.run(journal.id().to_owned())?.history?;
+    Ok(Some(RunReport::before_end(&history, State::from_code(Some(code)), error)))
 }

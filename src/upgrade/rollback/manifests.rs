@@ -4,7 +4,7 @@
 //! itself, because it can only guess which file is the right one.
 
 use super::{Case, Host, Plan, World};
-use crate::actions::Context;
+use crate::actions::{Context, Error};
 use crate::upgrade::cluster::ClusterContext;
 use crate::upgrade::options::quoted;
 use crate::upgrade::precheck::few;
@@ -23,36 +23,46 @@ impl Host {
 }
 
 /// Asks these hosts for their missing manifests. Leaves out those that do not answer, which the caller's plan reports.
-async fn read(context: &Context, hosts: &[String]) -> Vec<(String, MissingManifests)> {
+async fn read(
+    context: &Context,
+    hosts: &[String],
+) -> Result<Vec<(String, MissingManifests)>, Error> {
     let calls = hosts.iter().map(|host| (host.clone(), HostState::list(None))).collect();
     let answers = context.call_all(calls).await.into_iter();
-    answers.filter_map(|(host, listed)| Some((host, listed.ok()?.missing_manifests))).collect()
+    let reached = answers.filter(|(_, listed)| !matches!(listed, Err(Error::Unreachable(_))));
+    reached.map(|(host, listed)| Ok((host, listed?.missing_manifests))).collect()
 }
 
 /// Returns the reason to stop a recovery on these control plane nodes. It restores lost manifests from its backup.
-pub(crate) async fn against_recovery(context: &Context, hosts: &[String]) -> Option<String> {
-    let answers = read(context, hosts).await;
-    moved(answers.iter().map(|(host, missing)| (&**host, missing)), &context.repeated_options())
+pub(crate) async fn against_recovery(
+    context: &Context,
+    hosts: &[String],
+) -> Result<Option<String>, Error> {
+    let answers = read(context, hosts).await?;
+    Ok(moved(answers.iter().map(|(host, missing)| (&**host, missing)), &context.repeated_options()))
 }
 
 /// Returns the reason to stop a restore of etcd on these control plane nodes, which could not start their components afterwards.
-pub(super) async fn against_restore(context: &Context, hosts: &[String]) -> Option<String> {
+pub(super) async fn against_restore(
+    context: &Context,
+    hosts: &[String],
+) -> Result<Option<String>, Error> {
     // The plans of these procedures have dealt with missing manifests.
     let procedure = context.clusters().run().procedure;
     if matches!(procedure, ProcedureKind::Rollback | ProcedureKind::Recovery) {
-        return None;
+        return Ok(None);
     }
 
-    let (answers, options) = (read(context, hosts).await, context.repeated_options());
+    let (answers, options) = (read(context, hosts).await?, context.repeated_options());
     let hosts = || answers.iter().map(|(host, missing)| (&**host, missing));
-    moved(hosts(), &options).or_else(|| {
+    Ok(moved(hosts(), &options).or_else(|| {
         let (host, missing) = hosts().find(|(_, missing)| !missing.lost.is_empty())?;
         Some(format!(
             "{host} has lost the manifests of {}\n\
              hint: copy them to {MANIFESTS}; or restore them with the snapshot: kup-play recover DIR --from backup{options}",
             few(missing.lost.keys())
         ))
-    })
+    }))
 }
 
 /// Returns the reason to stop and the commands that move manifests back, if these hosts have moved ones.

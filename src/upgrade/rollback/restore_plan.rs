@@ -68,7 +68,7 @@ impl Action for RestorePlan {
                 "all members have to be restored together: run this without --limit",
             ));
         }
-        if let Some(reason) = super::manifests::against_restore(context, &planes).await {
+        if let Some(reason) = super::manifests::against_restore(context, &planes).await? {
             return Err(Error::failed(format!("cannot restore etcd: {reason}")));
         }
 
@@ -107,7 +107,7 @@ impl Action for RestorePlan {
 async fn observe(context: &Context, planes: &[String]) -> BeforeRestore {
     let api = roster::ready_api(context).await;
     let reach = match api.as_ref().filter(|_| !context.check) {
-        Some(api) => reach::measure(&context.session, api).await,
+        Some(api) => reach::measure(context, api).await,
         None => Reach::new(),
     };
     let roster = roster::read(context, planes, api.as_ref()).await;

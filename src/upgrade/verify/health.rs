@@ -11,7 +11,7 @@ use super::verification::Verification;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
-use crate::events::UNHEALTHY;
+use crate::events::{Event, UNHEALTHY};
 use crate::kubernetes::health::{
     Baseline, Comparison, Demands, Health, Reach, Survey, Unhealthy, describe, recovery,
 };
@@ -158,11 +158,11 @@ impl K8sHealth {
         if self.restored.0 {
             return run.before_restore.clone().unwrap_or_default().reach.clone();
         }
-        if api.ready().await.is_err() {
+        if self.optional.0 && api.ready().await.is_err() {
             return Reach::new();
         }
         context.node_names().await;
-        reach::measure(&context.session, api).await
+        reach::measure(context, api).await
     }
 
     /// Reads the cluster's baseline before a restore of etcd can replace it, and writes it back after one.
@@ -304,19 +304,33 @@ async fn adopt(
     if stored.as_ref().is_some_and(|stored| stored.upgrade.is_some()) {
         return stored;
     }
-    let Some(adopted) = baseline_on_hosts(context, api, nodes).await else { return stored };
-    context.record(&Fact::AdoptedBaseline(adopted.clone().into()));
-    Some(adopted.with_damage_of(stored))
+    match baseline_on_hosts(context, api, nodes).await {
+        Ok(Some(adopted)) => {
+            context.record(&Fact::AdoptedBaseline(adopted.clone().into()));
+            return Some(adopted.with_damage_of(stored));
+        }
+        Ok(None) => {}
+        Err(error) => {
+            let text =
+                format!("cannot look for an unfinished upgrade on the hosts: {}", error.message());
+            context.session.events.emit(Event::Warning { text });
+        }
+    }
+    stored
 }
 
-async fn baseline_on_hosts(context: &Context, api: &Api, nodes: &[Node]) -> Option<Baseline> {
-    let versions = Versions::read(api, nodes).await.ok()?;
+async fn baseline_on_hosts(
+    context: &Context,
+    api: &Api,
+    nodes: &[Node],
+) -> Result<Option<Baseline>, Error> {
+    let versions = Versions::read(api, nodes).await?;
     if versions.oldest == versions.newest {
-        return None;
+        return Ok(None);
     }
-
-    let recorded = Recorded::read(context, versions.oldest).await.ok()??;
-    Some(Baseline::from_earlier_release(recorded.health()?, versions))
+    let recorded = Recorded::read(context, versions.oldest).await?;
+    let health = recorded.and_then(|recorded| recorded.health());
+    Ok(health.map(|health| Baseline::from_earlier_release(health, versions)))
 }
 
 /// Returns the message for objects that have not recovered.

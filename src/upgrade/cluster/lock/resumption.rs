@@ -117,7 +117,13 @@ pub(super) async fn check(
     }
 
     let subject = subject(&activity.current(&wanted.identity).procedure);
-    let (changes, _) = wanted.last_changes(PATIENCE).await;
+    let (changes, has_api) = wanted.last_changes(PATIENCE).await;
+    // A run with only a kubeconfig leaves no record on the hosts. A restore has to work without the API, and asks again if that is up.
+    if wanted.api.is_some() && !has_api && resumption.restore.is_none() {
+        let reason = "cannot find out whether another run has changed it: the Lease kube-system/kup-play-changes cannot be read";
+        let hint = format!("resume again, or start afresh: {}", resumption.fresh_command);
+        return Err(guard.refuse((reason.to_owned(), hint)));
+    }
     let outdated =
         match (changes.outdating(guard.run_id(), subject, resumption.since), &resumption.restore) {
             (Some(change), _) => {

@@ -211,13 +211,15 @@ impl<'a> ProxySync<'a> {
 
     /// Takes over what the first run of an open upgrade has measured.
     async fn read_baseline(&self) {
-        let is_read =
-            self.with_memory(|memory| std::mem::replace(&mut memory.has_read_baseline, true));
-        if is_read || self.context.run().is_none() {
+        if self.with_memory(|memory| memory.has_read_baseline) || self.context.run().is_none() {
             return;
         }
 
-        let stored = Baseline::read(&self.api.clone().with_patience(ANSWER)).await.ok().flatten();
+        // After an error, the next search for an outage tries again.
+        let Ok(stored) = Baseline::read(&self.api.clone().with_patience(ANSWER)).await else {
+            return;
+        };
+        self.with_memory(|memory| memory.has_read_baseline = true);
         if let Some(upgrade) = stored.as_ref().and_then(Baseline::open_upgrade) {
             self.with_memory(|memory| {
                 memory.followed.extend(upgrade.followed.clone());

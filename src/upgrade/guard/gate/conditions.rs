@@ -66,7 +66,11 @@ impl Gate<'_> {
         let is_upgrade = context.run().is_some_and(|run| run.procedure.is_upgrade());
         let precedes_coredns =
             self.conditions == Conditions::Components && (is_upgrade || is_rollback);
-        if !(precedes_drain || precedes_coredns) || context.check || api.ready().await.is_err() {
+        if !(precedes_drain || precedes_coredns) || context.check {
+            return Ok(false);
+        }
+        // The other conditions have just been read from the API. A repair continues without it.
+        if (is_rollback || self.conditions == Conditions::Data) && api.ready().await.is_err() {
             return Ok(false);
         }
 
