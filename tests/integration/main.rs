@@ -66,6 +66,7 @@ mod retry_files;
 mod run_command;
 mod run_state;
 mod secret_arguments;
+mod setting_forms;
 mod setting_readers;
 mod settings;
 mod source;
