@@ -257,11 +257,6 @@ fn arguments(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Vec<String> {
     words
 }
 
-/// Returns whether the journals of a run have its ID. Those of release 0.1.0 have only the time of their start.
-pub(super) fn is_marked(run: &str) -> bool {
-    run.contains('-')
-}
-
 fn variables(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Map<String, Json> {
     let spec = &upgrade.spec;
     let mut variables = spec.variables.clone();
@@ -287,9 +282,7 @@ fn variables(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Map<String, Json> {
         Some(Stage::Rollback) => set("rollback_confirm", true.into()),
         _ => None,
     };
-    if is_marked(&run.id) {
-        set(OPERATOR_RUN, run.journal().into());
-    }
+    set(OPERATOR_RUN, run.journal().into());
     set("backup_root", format!("{WORK}/backups").into());
     if !spec.batches.is_empty() {
         set("worker_serial", spec.batches.clone().into());
@@ -372,7 +365,6 @@ mod tests {
         let upgrade = upgrade("production-cluster-europe-west-1", "1", json!({}));
         let run = UpgradeRun { id: "20261222T000000Z".to_owned(), job: 2, ..UpgradeRun::default() };
         assert_eq!(name(&upgrade, &run), "production-cluster-europe-west-20261222t000000z-2");
-        assert!(variables(&upgrade, &run).get(OPERATOR_RUN).is_none());
     }
 
     #[test]

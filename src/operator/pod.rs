@@ -15,7 +15,7 @@ use rustix::process::{Pid, Signal, geteuid, kill_process};
 use serde_json::Value as Json;
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::job::{CREATE_DIRECTORY, is_marked};
+use super::job::CREATE_DIRECTORY;
 use crate::exit_code;
 use crate::journal::{State, Store, Summary};
 use crate::kubernetes::run_result::Verdict;
@@ -64,7 +64,7 @@ pub(crate) fn run(arguments: Vec<OsString>) -> Result<u8> {
     let mut log = Log::open(state.as_deref(), &run)?;
     let code = match last {
         // The pod ended before the operator could see its result.
-        Some(last) if last.state == State::Finished && is_marked(&run) => {
+        Some(last) if last.state == State::Finished => {
             log.write(format!("run {} has finished\n", last.id).as_bytes());
             0
         }
@@ -139,10 +139,6 @@ fn last_journal(store: &Store, run: &str) -> Result<Option<Summary>> {
 
 /// Returns whether a journal is that of a run of the operator.
 fn belongs_to(known: &Summary, run: &str) -> bool {
-    if !is_marked(run) {
-        // IDs begin with the time of the start, as those of the operator do.
-        return known.id.as_str() > run;
-    }
     let start = known.history.as_ref().ok().and_then(|history| history.start.as_ref());
     start.is_some_and(|start| {
         start.extra_vars.iter().any(|text| {

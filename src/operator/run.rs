@@ -201,11 +201,6 @@ impl Operator {
                 soak,
                 now,
             ),
-            // Release 0.1.0 gave the Jobs of similar objects the same name.
-            State::Foreign if !job::is_marked(&run.id) => {
-                next.id = start::run_id(upgrade, Some(run), now);
-                status.resume(next, "starting");
-            }
             State::Foreign => status.end_run(
                 false,
                 format!("cannot create Job {name}: it belongs to another object"),

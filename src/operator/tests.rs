@@ -288,8 +288,7 @@ async fn run_of_release_0_1_0_continues() {
     cluster.put_pod(&job, "Succeeded", 0);
     assert_eq!(cluster.step(names[0]).await["phase"], "Succeeded");
     // That release let both wait for the same Job, although it upgraded one cluster.
-    assert_eq!(cluster.settle(names[1]).await["phase"], "Running");
-    assert_eq!(cluster.jobs().len(), 2);
+    assert_eq!(cluster.step(names[1]).await["phase"], "Failed");
 }
 
 #[tokio::test]

@@ -144,7 +144,7 @@ fn copy_of_the_playbooks_keeps_the_settings_of_the_inventory() {
     // Earlier releases copied the defaults as values.
     let old = "maintenance_window: {}\ndrain_timeout: 300\n";
     let test = test.file("group_vars/all.yml", old);
-    test.args("init . --diff").stdout_contains("repeats defaults").run();
+    test.args("init . --diff").stdout_contains("drain_timeout: 300 (default: ").run();
     test.args("init .").stdout("").run();
     assert_eq!(test.read("group_vars/all.yml"), old);
 }

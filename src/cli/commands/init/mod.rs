@@ -228,17 +228,16 @@ fn diff(directory: &Path) -> Result<String> {
     Ok(text)
 }
 
-/// Returns the settings that a copy's file of variables changes, and a hint about those that it repeats.
+/// Returns the settings that a copy's file of variables sets.
 fn variable_changes(path: &Path) -> Result<String> {
     if !path.exists() {
         return Ok(String::new());
     }
-    let (mut text, mut repeated) = (String::new(), Vec::new());
+    let mut text = String::new();
     let set = template::layer_of(&source::load(path)?);
     for (name, setting) in declarations::get().settings() {
         let Some(node) = set.get(name).and_then(node_of) else { continue };
         match node.to_json() {
-            value if value == setting.default => repeated.push(name),
             _ if setting.is_secret => text += &format!("{}: {name} is set\n", path.display()),
             value => {
                 text += &format!(
@@ -248,13 +247,6 @@ fn variable_changes(path: &Path) -> Result<String> {
                 );
             }
         }
-    }
-    if !repeated.is_empty() {
-        text += &format!(
-            "{} repeats defaults, which override the inventory: {}\nhint: delete them there\n",
-            path.display(),
-            repeated.join(", ")
-        );
     }
     Ok(text)
 }
