@@ -50,6 +50,7 @@ fn app_that_an_upgrade_has_broken_fails_later_runs_until_it_is_dealt_with() {
         [&|| cluster.patch(Kind::DEPLOYMENT, "app", json!({"spec": {"replicas": 0}})), &|| {
             cluster.delete(Kind::DEPLOYMENT, "app");
         }];
+    cluster.delete(Kind::CONFIG_MAP, "kube-system/kup-play-baseline");
     for remedy in remedies {
         cluster.apply(&record);
         remedy();

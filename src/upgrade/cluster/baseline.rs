@@ -29,10 +29,7 @@ impl RunBaseline {
         let read = Baseline::read(api).await?;
 
         let has_upgrade = read.as_ref().is_some_and(|read| read.upgrade.is_some());
-        let baseline = match run.adopted_baseline.as_deref().filter(|_| !has_upgrade) {
-            Some(adopted) => Some(adopted.clone().with_damage_of(read)),
-            None => read,
-        };
+        let baseline = run.adopted_baseline.as_deref().filter(|_| !has_upgrade).cloned().or(read);
         self.remember(baseline.clone());
         Ok(baseline)
     }

@@ -307,7 +307,7 @@ async fn adopt(
     match baseline_on_hosts(context, api, nodes).await {
         Ok(Some(adopted)) => {
             context.record(&Fact::AdoptedBaseline(adopted.clone().into()));
-            return Some(adopted.with_damage_of(stored));
+            return Some(adopted);
         }
         Ok(None) => {}
         Err(error) => {

@@ -9,13 +9,11 @@ use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use futures::future::try_join;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use super::damage::{self, Damage};
-use super::{Demands, Health, Revisions, Survey, Unhealthy, checks, node_object};
+use super::{Demands, Health, Revisions, Survey, Unhealthy, checks, damage, node_object};
 use crate::data_format::{self, FORMAT_ANNOTATION};
 use crate::fingerprint::Fingerprint;
 use crate::objects::config_map::ConfigMap;
@@ -40,10 +38,7 @@ pub struct Baseline {
     /// Objects that were broken when the last run ended. They are demanded also without an open upgrade.
     pub(super) seen_broken: BTreeSet<String>,
     /// The workloads that were not broken then. Empty while an upgrade runs, and after a kill.
-    revisions: Revisions,
-    /// The record of release 0.4.0.
-    #[serde(skip)]
-    pub(super) damage: Damage,
+    pub(super) revisions: Revisions,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -93,30 +88,24 @@ impl Baseline {
         Self { upgrade: Some(upgrade), health, ..Self::default() }
     }
 
-    /// Adds the record of release 0.4.0 that another baseline has.
-    #[must_use]
-    pub fn with_damage_of(self, other: Option<Self>) -> Self {
-        Self { damage: other.unwrap_or_default().damage, ..self }
-    }
-
     pub fn open_upgrade(&self) -> Option<&Upgrade> {
         self.upgrade.as_ref().filter(|upgrade| upgrade.closed.is_none())
     }
 
     /// Returns whether an unhealthy object can fail a run.
     pub fn has_demands(&self) -> bool {
-        self.open_upgrade().is_some() || !self.seen_broken.is_empty() || !self.damage.is_empty()
+        self.open_upgrade().is_some() || !self.seen_broken.is_empty()
     }
 
     /// Returns whether an earlier run has waited for the object already.
     pub fn has_seen_broken(&self, one: &Unhealthy) -> bool {
-        self.seen_broken.contains(&one.object) || self.damage.demands(one)
+        self.seen_broken.contains(&one.object)
     }
 
     /// Returns a time at which the demanded objects worked.
     pub fn since(&self) -> Option<Timestamp> {
         let opened = self.open_upgrade().map(|upgrade| upgrade.opened);
-        opened.or(self.damage.since()).or_else(|| self.health.at.parse().ok())
+        opened.or_else(|| self.health.at.parse().ok())
     }
 
     pub(super) fn is_redeployed(&self, now: &Unhealthy) -> bool {
@@ -178,10 +167,6 @@ impl Baseline {
             if stored.has_demands() {
                 health.keep_demands(&stored.health, now, &earlier);
             }
-            for one in earlier.iter().filter(|one| stored.damage.demands(one)) {
-                health.unhealthy.retain(|then| then.object != one.object);
-                health.unhealthy.extend(stored.damage.state_before(&one.object));
-            }
             broken.extend(earlier);
         }
         health.unhealthy.iter_mut().for_each(|one| one.reason.clear());
@@ -202,26 +187,22 @@ impl Baseline {
             upgrade: demands.stored.as_ref().and_then(|stored| stored.upgrade.clone()),
             seen_broken: broken.iter().map(|one| one.object.clone()).collect(),
             revisions,
-            damage: Damage::default(),
             health,
         }
     }
 
-    /// Returns the stored baseline with the record of release 0.4.0, unless the cluster has neither.
+    /// Returns the stored baseline, or else what release 0.4.0 has recorded instead.
     pub async fn read(api: &Api) -> Result<Option<Self>, ApiError> {
-        let (record, damage) =
-            try_join(api.fetch_at::<ConfigMap>(&RECORD), Damage::read(api)).await?;
-        let Some(record) = record else {
-            return Ok((!damage.is_empty()).then(|| Self { damage, ..Self::default() }));
+        let Some(record) = api.fetch_at::<ConfigMap>(&RECORD).await? else {
+            return damage::read(api).await;
         };
 
         data_format::check("ConfigMap", &record.metadata)?;
-        let baseline = Self::from_object(&record).map_err(|error| {
+        Self::from_object(&record).map(Some).map_err(|error| {
             ApiError::Other(format!(
                 "cannot read the ConfigMap kube-system/{NAME}: {error}\nhint: delete it"
             ))
-        })?;
-        Ok(Some(Self { damage, ..baseline }))
+        })
     }
 
     pub async fn write(&self, api: &Api) -> Result<(), ApiError> {
@@ -231,12 +212,12 @@ impl Baseline {
 
         let object = self.to_object().map_err(|error| ApiError::Other(error.to_string()))?;
         api.apply(&RECORD, &object, false).await?;
-        Damage::delete(api).await
+        api.delete(&damage::RECORD, &json!({})).await.map(drop)
     }
 
     pub async fn delete(api: &Api) -> Result<(), ApiError> {
         api.delete(&RECORD, &json!({})).await?;
-        Damage::delete(api).await
+        api.delete(&damage::RECORD, &json!({})).await.map(drop)
     }
 
     pub(super) fn from_object(record: &ConfigMap) -> std::io::Result<Self> {

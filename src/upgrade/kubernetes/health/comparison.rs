@@ -169,9 +169,6 @@ impl Demands {
             if lost.is_some_and(|lost| is_lost(lost, one)) {
                 return Some(Excuse::Lost);
             }
-            if stored.damage.demands(one) {
-                return None;
-            }
 
             let lapse = lapse.filter(|_| !stored.seen_broken.contains(&one.object));
             let redeployed = stored.is_redeployed(one).then_some(Excuse::Redeployed);
