@@ -11,7 +11,7 @@ use super::job_state::{self, State};
 use super::resource::{
     ClusterUpgrade, ClusterUpgradeSpec, Phase, Stage, UpgradeRun, UpgradeStatus,
 };
-use super::{IDLE, Operator, PROGRESS, job, report, soak, start, validation};
+use super::{IDLE, Operator, PROGRESS, job, report, soak, validation};
 use crate::kubernetes::lease::Observer;
 use crate::kubernetes::run_record::RunRecord;
 use crate::kubernetes::{ApiError, Node, node};

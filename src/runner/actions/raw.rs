@@ -58,7 +58,7 @@ impl Action for Raw {
     }
 }
 
-fn quote(text: &str) -> Result<String, Error> {
+pub(super) fn quote(text: &str) -> Result<String, Error> {
     shlex::try_quote(text)
         .map(std::borrow::Cow::into_owned)
         .map_err(|error| Error::failed(format!("cannot quote the command: {error}")))

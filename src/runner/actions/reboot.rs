@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
 
+use super::raw::quote;
 use super::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Quirks, Remote,
     Repeat,
@@ -289,10 +290,4 @@ pub async fn raw(remote: &Remote, command: &str) -> Result<RawOutput, String> {
         Ok(output) => output.map_err(|error| error.to_string()),
         Err(_) => Err("timed out".to_owned()),
     }
-}
-
-fn quote(text: &str) -> Result<String, Error> {
-    shlex::try_quote(text)
-        .map(std::borrow::Cow::into_owned)
-        .map_err(|error| Error::failed(format!("cannot quote the command: {error}")))
 }

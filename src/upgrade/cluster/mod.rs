@@ -43,6 +43,7 @@ pub(crate) use connection::{
 pub(crate) use context::ClusterContext;
 pub(crate) use extension::{Clusters, Ending, Setup};
 use kup_host::module_utils::Spec;
+use kup_host::module_utils::args::Number;
 pub(crate) use node_names::NodeNames;
 pub(crate) use roles::Roles;
 
@@ -62,3 +63,8 @@ pub(super) static ACTIONS: &[Spec<OnController>] = &[
     spec::<node_test::NodeTest>(),
     spec::<k8s::Rollout>(),
 ];
+
+/// Returns the seconds for which a step waits for the cluster, unless its task says otherwise.
+pub(crate) fn default_timeout() -> Number {
+    Number(300)
+}

@@ -19,12 +19,8 @@ pub(crate) fn get() -> &'static Declarations {
     &DECLARATIONS
 }
 
-/// Returns the names of all settings. They are found without parsing the declarations, because every
-/// playbook is searched for them.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
-    let lines = SPECIFICATIONS.iter().flat_map(|(_, text)| text.lines());
-    let lines = lines.filter_map(|line| line.strip_prefix("      "));
-    lines.filter(|line| !line.starts_with(' ')).filter_map(|line| line.strip_suffix(':'))
+    get().settings().map(|(name, _)| name)
 }
 
 fn parse() -> Result<Declarations, Error> {

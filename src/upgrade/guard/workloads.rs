@@ -9,7 +9,6 @@ use crate::kubernetes::health::{self, Demands, Health, Unhealthy};
 use crate::kubernetes::{Api, ApiError};
 use crate::upgrade::cluster::ClusterContext;
 use crate::upgrade::precheck::{Id, Ignore};
-use crate::upgrade::run::Fact;
 
 /// The arguments with which a task compares the health.
 pub(crate) struct Expectation<'a> {
@@ -31,17 +30,9 @@ impl Expectation<'_> {
             })?),
             None => of_run.start.filter(|_| context.run().is_some()),
         };
-        Ok(Demands { start, ignored: self.ignored.to_vec(), accepted: self.accepted()?, ..of_run })
-    }
-
-    /// Returns the fact that lets the baseline and the last look of the run leave out the same objects.
-    pub(crate) fn exceptions(&self) -> Result<Fact, Error> {
-        Ok(Fact::Exceptions { ignored: self.ignored.to_vec(), accepted: self.accepted()? })
-    }
-
-    fn accepted(&self) -> Result<Vec<String>, Error> {
         let findings = Ignore::from_names(self.findings).map_err(Error::failed)?;
-        Ok(Ignore::patterns(&findings, Id::StillBroken))
+        let accepted = Ignore::patterns(&findings, Id::StillBroken);
+        Ok(Demands { start, ignored: self.ignored.to_vec(), accepted, ..of_run })
     }
 }
 

@@ -101,7 +101,7 @@ impl Path {
     }
 }
 
-fn switch() -> Text {
+pub(super) fn switch() -> Text {
     Text("switch".to_owned())
 }
 

@@ -110,7 +110,7 @@ pub(crate) fn directory() -> io::Result<PathBuf> {
 }
 
 /// Returns whether a directory has the name of a copy: the version of the program and a hash.
-fn is_copy(path: &Path) -> bool {
+pub(crate) fn is_copy(path: &Path) -> bool {
     let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     name.rsplit_once('-').is_some_and(|(version, hash)| {
         let is_hash = hash.len() == 8 && hash.chars().all(|c| c.is_ascii_hexdigit());

@@ -30,7 +30,8 @@ const OF_RUN: [&str; 3] = ["kube_groups", "notifications", "required_groups"];
 const OF_REHEARSAL: [&str; 3] = ["rehearse_dir", "rehearse_hooks", "rehearse_notifications"];
 
 /// Parses the templates of the files.
-static TEMPLAR: LazyLock<Templar> = LazyLock::new(|| Templar::new(template::Settings::default()));
+pub(super) static TEMPLAR: LazyLock<Templar> =
+    LazyLock::new(|| Templar::new(template::Settings::default()));
 
 /// Texts of the built-in files, by their paths.
 static EMBEDDED: LazyLock<HashMap<&Path, &str>> =
@@ -83,11 +84,6 @@ impl Playbook {
         self.0.files.iter().flat_map(originals)
     }
 
-    /// Returns whether it is a built-in playbook, a copy of one, or imports a file of one.
-    fn is_copy(&self) -> bool {
-        self.originals().next().is_some()
-    }
-
     /// Returns the directory of a copy from before format 2, if it has a file of one.
     fn outdated_directory(&self, overlay: Option<&Overlay>) -> Option<PathBuf> {
         let first = self.0.files.iter().find_map(root_of)?;
@@ -116,7 +112,7 @@ pub(crate) struct Copy {
     playbooks: Vec<Playbook>,
     /// Directories of the playbooks.
     roots: BTreeSet<PathBuf>,
-    files: Vec<CopiedFile>,
+    pub files: Vec<CopiedFile>,
     usage: Usage,
 }
 
@@ -139,9 +135,7 @@ impl Copy {
         let options = SurveyOptions { overlay, extra, ..survey_options(paths.first()?) };
         let playbooks: Vec<_> =
             paths.iter().map(|path| Playbook(Survey::new([path.as_path()], &options))).collect();
-        if !playbooks.iter().any(Playbook::is_copy) {
-            return None;
-        }
+        playbooks.iter().flat_map(Playbook::originals).next()?;
 
         let roots = playbooks
             .iter()
@@ -170,7 +164,8 @@ impl Copy {
         overlay: Option<&Overlay>,
         fresh_command: Option<&str>,
     ) -> Result<(), source::Error> {
-        self.roots.iter().try_for_each(|root| current::check_format(root))?;
+        let mut current = self.roots.iter().filter(|root| has_format(root));
+        current.try_for_each(|root| current::check_format(root))?;
         let outdated = self.playbooks.iter().find_map(|own| own.outdated_directory(overlay));
         let Some(directory) = outdated else { return Ok(()) };
 
@@ -196,10 +191,6 @@ impl Copy {
         self.surveyed_files().find(|file| file.path.ends_with(name)).map(|file| &*file.text)
     }
 
-    pub(crate) fn files(&self) -> &[CopiedFile] {
-        &self.files
-    }
-
     fn surveyed_files(&self) -> impl Iterator<Item = &SurveyedFile> {
         self.playbooks.iter().flat_map(|playbook| &playbook.0.files)
     }
@@ -218,10 +209,6 @@ impl Copy {
     pub(crate) fn used_settings(&self) -> UsedSettings {
         let of_rehearsal = OF_REHEARSAL.into_iter().filter(|_| self.is_rehearsal());
         self.usage.settings().into_iter().chain(OF_RUN).chain(of_rehearsal).collect()
-    }
-
-    fn is_read_by_the_program(&self, name: &str) -> bool {
-        OF_RUN.contains(&name) || OF_REHEARSAL.contains(&name) && self.is_rehearsal()
     }
 
     /// Returns whether the run begins with a rollback.
@@ -254,7 +241,9 @@ pub(crate) struct Unused<'a> {
 
 impl Unused<'_> {
     pub(crate) fn contains(&self, name: &str) -> bool {
-        self.copy.usage.lacks(name, &self.original) && !self.copy.is_read_by_the_program(name)
+        self.copy.usage.lacks(name, &self.original)
+            && !OF_RUN.contains(&name)
+            && !OF_REHEARSAL.contains(&name)
     }
 
     pub(crate) fn settings(&self) -> UsedSettings {

@@ -22,9 +22,6 @@ pub(super) fn has_format(directory: &Path) -> bool {
 /// Refuses playbooks in a directory that a later version has written.
 pub(super) fn check_format(directory: &Path) -> Result<(), Error> {
     let path = directory.join(FORMAT_FILE);
-    if !path.is_file() {
-        return Ok(());
-    }
     let document = source::load(&path)?.to_json();
     let checked = FORMAT.check(path.display(), document.get("format"));
     checked.map_err(|error| Error::new(error.to_string()))

@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
+use super::copies::TEMPLAR;
+use super::variables::Variables;
 use crate::engine::Settings;
-use crate::playbook::normalise;
-use crate::source::{self, Node};
+use crate::source::{self};
 use kup_host::module_utils::packages::fetched;
 
 pub(crate) const FILE: &str = "kubeadm/packages.yml";
@@ -15,17 +16,10 @@ pub(crate) const STEPS: &str = "tasks/package-step.yml";
 pub(crate) fn configure(settings: &mut Settings, text: Option<&str>) -> bool {
     // The loader reports a file that is not valid.
     let tasks = text.and_then(|text| source::load_str(text, Path::new(FILE)).ok());
-    let is_own = tasks.is_some_and(|tasks| !uses_built_in_module(&tasks));
+    let modules = tasks.map(|tasks| Variables::from_document(&tasks, &TEMPLAR).keywords);
+    let is_own = modules.is_some_and(|modules| !modules.iter().any(|name| name == "kube_packages"));
     if is_own {
         settings.environment.insert(fetched::VARIABLE.to_owned(), "1".to_owned());
     }
     is_own
-}
-
-fn uses_built_in_module(tasks: &Node) -> bool {
-    let mut entries = tasks.as_seq().into_iter().flatten().filter_map(Node::as_map).flatten();
-    entries.any(|(key, value)| {
-        key.as_str().is_some_and(|key| normalise(key) == "kube_packages")
-            || uses_built_in_module(value)
-    })
 }

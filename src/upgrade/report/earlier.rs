@@ -69,22 +69,20 @@ pub(crate) fn milestones(history: &History) -> Vec<Milestone> {
 
 /// Adds what a record of an earlier release lacks.
 pub(super) fn complete(mut record: Record) -> Record {
-    if let Record::Ended { key, module, result, part, milestones, .. } = &mut record
-        && milestones.is_none()
-    {
-        *part = part_of(module);
-        *milestones = Some(derived(&key.host, module, partial::from_json(&result.clone().into())));
-    }
-    if let Record::Ended { module, result, milestones: Some(milestones), .. } = &mut record
-        && module != "bluegreen_nodes"
-    {
-        let is_test =
-            |one: &mut Milestone| matches!(one, Milestone::Evidence { topic: Topic::NodeTest, .. });
-        for milestone in milestones.extract_if(.., is_test) {
-            if let Milestone::Evidence { lines, .. } = milestone {
-                result.insert("verdicts".to_owned(), verdicts(&lines));
+    if let Record::Ended { key, module, result, part, milestones, .. } = &mut record {
+        let milestones = milestones.get_or_insert_with(|| {
+            *part = part_of(module);
+            derived(&key.host, module, partial::from_json(&result.clone().into()))
+        });
+        milestones.retain(|milestone| match milestone {
+            Milestone::Evidence { topic: Topic::NodeTest, lines }
+                if module != "bluegreen_nodes" =>
+            {
+                result.insert("verdicts".to_owned(), verdicts(lines));
+                false
             }
-        }
+            _ => true,
+        });
     }
     record
 }

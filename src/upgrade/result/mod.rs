@@ -18,14 +18,9 @@ use crate::upgrade::report::RunReport;
 use crate::vars::Manager;
 
 /// The end of a run of the built-in playbooks or of their copies.
+#[derive(Debug)]
 pub(crate) struct ProcedureEnd {
     pub variables: Arc<Manager>,
-}
-
-impl std::fmt::Debug for ProcedureEnd {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("ProcedureEnd").finish_non_exhaustive()
-    }
 }
 
 impl Ending for ProcedureEnd {
@@ -35,42 +30,44 @@ impl Ending for ProcedureEnd {
         code: u8,
         error: Option<&'a str>,
     ) -> BoxFuture<'a, Conclusion> {
-        self.conclusion(session, code, error).boxed()
+        conclude(&self.variables, session, code, error).boxed()
     }
 }
 
-impl ProcedureEnd {
-    async fn conclusion(&self, session: &Session, code: u8, error: Option<&str>) -> Conclusion {
-        let clusters = Clusters::from_session(session);
-        let mut vanished = None;
-        if code == 0 {
-            clusters.membership.compare(session).await;
-            vanished = clusters.membership.check_vanished().err().map(String::from);
-        }
-        let report = report(clusters, code, error).await;
-
-        if let Err(error) = &report {
-            let text = format!("cannot read the journal for the result of the run: {error}");
-            session.events.emit(Event::Warning { text });
-        }
-
-        let role = role(clusters, &report, code);
-        let LastLook { look, failure } =
-            Box::pin(last_look::take(&self.variables, session, role)).await;
-        let failure = vanished.or(failure);
-        let Ok(Some(report)) = report else { return Conclusion { failure, result: None } };
-
-        let mut result = report.derive_result(look);
-        let mut public_cause = report.public_failure();
-        if let Some(failure) = &failure {
-            public_cause = failure.lines().next().unwrap_or_default().to_owned();
-            result.end = End::Failed(public_cause.clone());
-        }
-        if let Some(activity) = &clusters.setup.activity {
-            activity.conclude(result.clone().abridged(public_cause));
-        }
-        Conclusion { failure, result: Some(json!(result)) }
+async fn conclude(
+    variables: &Arc<Manager>,
+    session: &Session,
+    code: u8,
+    error: Option<&str>,
+) -> Conclusion {
+    let clusters = Clusters::from_session(session);
+    let mut vanished = None;
+    if code == 0 {
+        clusters.membership.compare(session).await;
+        vanished = clusters.membership.check_vanished().err().map(String::from);
     }
+    let report = report(clusters, code, error).await;
+
+    if let Err(error) = &report {
+        let text = format!("cannot read the journal for the result of the run: {error}");
+        session.events.emit(Event::Warning { text });
+    }
+
+    let role = role(clusters, &report, code);
+    let LastLook { look, failure } = Box::pin(last_look::take(variables, session, role)).await;
+    let failure = vanished.or(failure);
+    let Ok(Some(report)) = report else { return Conclusion { failure, result: None } };
+
+    let mut result = report.derive_result(look);
+    let mut public_cause = report.public_failure();
+    if let Some(failure) = &failure {
+        public_cause = failure.lines().next().unwrap_or_default().to_owned();
+        result.end = End::Failed(public_cause.clone());
+    }
+    if let Some(activity) = &clusters.setup.activity {
+        activity.conclude(result.clone().abridged(public_cause));
+    }
+    Conclusion { failure, result: Some(json!(result)) }
 }
 
 /// A run whose journal cannot be read counts as one that has done all its work.

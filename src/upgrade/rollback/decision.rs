@@ -63,28 +63,6 @@ pub(crate) enum FailedPart {
     Verification,
 }
 
-/// Messages of the failures so far.
-#[derive(Default)]
-struct Failures {
-    control_planes: Vec<String>,
-    workers: Vec<String>,
-    verification: Vec<String>,
-}
-
-impl Failures {
-    fn new(failures: &[Failure]) -> Self {
-        let messages = |part: FailedPart| {
-            let own = failures.iter().filter(|failure| failure.part == part);
-            own.map(|failure| failure.message.clone()).collect()
-        };
-        Self {
-            control_planes: messages(FailedPart::ControlPlane),
-            workers: messages(FailedPart::Worker),
-            verification: messages(FailedPart::Verification),
-        }
-    }
-}
-
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Decided {
     /// Reasons to roll back; empty if the upgrade continues.
@@ -103,7 +81,6 @@ impl Action for RollbackDecision {
             return Ok(Outcome::default().with("skipped", true));
         }
         let Decision { failures, mut reasons } = self.earlier;
-        let failures = Failures::new(&failures);
         let seconds = self.began.map(|began| Timestamp::now().as_second() - began.0);
 
         // A decision stands.
@@ -116,14 +93,19 @@ impl Action for RollbackDecision {
 
 impl Conditions {
     /// Returns the reasons for a rollback, after these failures and seconds.
-    fn reasons(&self, failures: &Failures, seconds: Option<i64>) -> Vec<String> {
-        let mut reasons = failures.control_planes.clone();
+    fn reasons(&self, failures: &[Failure], seconds: Option<i64>) -> Vec<String> {
+        let messages = |part: FailedPart| {
+            let own = failures.iter().filter(move |failure| failure.part == part);
+            own.map(|failure| failure.message.clone())
+        };
+
+        let mut reasons: Vec<_> = messages(FailedPart::ControlPlane).collect();
         let tolerated = self.nodes_failed.map_or(1, |count| count.0.try_into().unwrap_or(0));
-        if failures.workers.len() >= tolerated {
-            reasons.extend_from_slice(&failures.workers);
+        if messages(FailedPart::Worker).count() >= tolerated {
+            reasons.extend(messages(FailedPart::Worker));
         }
         if self.verify_failed.is_none_or(|flag| flag.0) {
-            reasons.extend_from_slice(&failures.verification);
+            reasons.extend(messages(FailedPart::Verification));
         }
         let minutes = self.minutes.map_or(0, |minutes| minutes.0);
         if minutes > 0 && seconds.is_some_and(|seconds| seconds > minutes.saturating_mul(60)) {
@@ -139,7 +121,13 @@ mod tests {
 
     use super::*;
 
-    fn reasons(conditions: Json, failures: &Failures, seconds: Option<i64>) -> Vec<String> {
+    fn failed(part: FailedPart, messages: &[&str]) -> Vec<Failure> {
+        let failure =
+            |message: &&str| Failure { host: String::new(), part, message: (*message).to_owned() };
+        messages.iter().map(failure).collect()
+    }
+
+    fn reasons(conditions: Json, failures: &[Failure], seconds: Option<i64>) -> Vec<String> {
         serde_json::from_value::<Conditions>(conditions)
             .expect("conditions")
             .reasons(failures, seconds)
@@ -147,7 +135,7 @@ mod tests {
 
     #[test]
     fn failed_control_plane_node_always_suffices() {
-        let failures = Failures { control_planes: vec!["a".to_owned()], ..Failures::default() };
+        let failures = failed(FailedPart::ControlPlane, &["a"]);
         assert_eq!(
             reasons(json!({"nodes_failed": 5, "verify_failed": false}), &failures, None),
             ["a"]
@@ -156,8 +144,7 @@ mod tests {
 
     #[test]
     fn workers_count_from_the_limit_on() {
-        let failures =
-            Failures { workers: vec!["a".to_owned(), "b".to_owned()], ..Failures::default() };
+        let failures = failed(FailedPart::Worker, &["a", "b"]);
         assert_eq!(reasons(json!({}), &failures, None), ["a", "b"]);
         assert_eq!(reasons(json!({"nodes_failed": 2}), &failures, None), ["a", "b"]);
         assert!(reasons(json!({"nodes_failed": 3}), &failures, None).is_empty());
@@ -165,14 +152,14 @@ mod tests {
 
     #[test]
     fn verification_counts_unless_switched_off() {
-        let failures = Failures { verification: vec!["v".to_owned()], ..Failures::default() };
+        let failures = failed(FailedPart::Verification, &["v"]);
         assert_eq!(reasons(json!({}), &failures, None), ["v"]);
         assert!(reasons(json!({"verify_failed": false}), &failures, None).is_empty());
     }
 
     #[test]
     fn time_counts_only_with_a_limit_and_a_start() {
-        let none = Failures::default();
+        let none = [];
         assert_eq!(reasons(json!({"minutes": 2}), &none, Some(121)), ["2 minutes have passed"]);
         for (minutes, seconds) in [(2, Some(120)), (2, None), (0, Some(9999))] {
             assert!(reasons(json!({"minutes": minutes}), &none, seconds).is_empty());

@@ -14,6 +14,7 @@ use crate::kubernetes::health::Health;
 use crate::kubernetes::object_fields::recreatable;
 use crate::kubernetes::objects::FullMeta;
 use crate::kubernetes::{Api, ApiError, Query, Resource, discovery, node};
+use crate::upgrade::cluster::object_patterns::matches;
 use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::plan::cluster_configuration;
 use kup_host::module_utils::args::{self, Text, TextList};
@@ -292,10 +293,6 @@ impl Recorded {
         }
         change.undo(now, side)
     }
-}
-
-fn matches(patterns: &[String], name: &str) -> bool {
-    patterns.iter().any(|pattern| glob::matches(pattern, name))
 }
 
 /// An object of the cluster, with its name in an export.

@@ -127,7 +127,7 @@ impl Run {
                 self.has_verified |= demands_repairs;
             }
             Fact::Drained => self.has_drained = true,
-            Fact::Verification(given) => self.verification.extend(given),
+            Fact::Verification(given) => self.verification.0.extend(given.0),
         }
     }
 

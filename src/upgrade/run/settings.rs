@@ -30,8 +30,3 @@ pub(crate) fn declared<T: DeserializeOwned>(scope: &TaskScope, name: &str) -> Re
     let value = read(scope.manager().templar(), &dynamic, name)?;
     value.ok_or_else(|| Failure::new(format!("cannot use '{name}': it has no value")))
 }
-
-/// Returns whether the user has not set a setting, not even to its default.
-pub(super) fn is_default(scope: &TaskScope, name: &str) -> Result<bool, Failure> {
-    Ok(declared::<Vec<String>>(scope, "kup_play_defaults")?.iter().any(|unset| unset == name))
-}

@@ -27,14 +27,7 @@ pub(crate) struct Settings {
 
 /// The values that the user has set, by name, as the journal stores them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct GivenSettings(Map<String, Json>);
-
-/// A rendered setting.
-#[derive(PartialEq)]
-struct Setting {
-    value: Json,
-    is_default: bool,
-}
+pub(crate) struct GivenSettings(pub(super) Map<String, Json>);
 
 impl GivenSettings {
     /// Renders the settings as a task has them. Of the inventory's values, those of the first control plane node count, also if the task
@@ -45,36 +38,24 @@ impl GivenSettings {
 
         let mut verification = Map::new();
         for name in NAMES {
-            let mut setting = render(task, name)?;
+            let mut setting = given(task, name)?;
             if let Some(first) = first.filter(|first| *first != task.host())
-                && render(&without_play(task.host()), name).is_ok_and(|own| own == setting)
+                && given(&without_play(task.host()), name).is_ok_and(|own| own == setting)
             {
-                setting = render(&without_play(first), name)?;
+                setting = given(&without_play(first), name)?;
             }
-            if !setting.is_default {
-                verification.insert(name.to_owned(), setting.value);
-            }
+            verification.extend(setting.map(|value| (name.to_owned(), value)));
         }
         Ok(Self(verification))
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    /// Adds the values of a later task.
-    pub(super) fn extend(&mut self, later: Self) {
-        self.0.extend(later.0);
-    }
-
     /// Takes the other settings from a scope outside of any play. Fails if one cannot be rendered there.
     pub(crate) fn complete(self, scope: &TaskScope) -> Result<Settings, Failure> {
-        let (mut values, mut extends_timeout) = (self.0, false);
+        let mut values = self.0;
+        let extends_timeout = !values.contains_key(TIMEOUT) && given(scope, TIMEOUT)?.is_none();
         for name in NAMES {
             if !values.contains_key(name) {
-                let Setting { value, is_default } = render(scope, name)?;
-                extends_timeout |= name == TIMEOUT && is_default;
-                values.insert(name.to_owned(), value);
+                values.insert(name.to_owned(), settings::declared(scope, name)?);
             }
         }
         let settings = output::parse(&values).map_err(|error| Failure::new(error.message()))?;
@@ -82,7 +63,8 @@ impl GivenSettings {
     }
 }
 
-fn render(scope: &TaskScope, name: &str) -> Result<Setting, Failure> {
-    let value = settings::declared(scope, name)?;
-    Ok(Setting { value, is_default: settings::is_default(scope, name)? })
+/// Returns the value of a setting if the user has set it.
+fn given(scope: &TaskScope, name: &str) -> Result<Option<Json>, Failure> {
+    let unset: Vec<String> = settings::declared(scope, "kup_play_defaults")?;
+    (!unset.iter().any(|own| own == name)).then(|| settings::declared(scope, name)).transpose()
 }

@@ -171,7 +171,7 @@ impl<'a> Settings<'a> {
 
         let Some(copy) = copy else { return Ok(()) };
         self.check_unused(copy, &self.hooks(), warnings)?;
-        self.check_variables(copy.files(), &own_files, &given, warnings)
+        self.check_variables(&copy.files, &own_files, &given, warnings)
     }
 
     /// Returns the values that take effect, each once.

@@ -39,9 +39,8 @@ impl Settings<'_> {
 
         for setting in self.user_settings(&unused.settings()).iter().filter(|own| has_effect(own)) {
             let name = setting.name;
-            let what =
-                if name == "upgrade_step" { "upgrade in two steps" } else { "apply a setting" };
-            let text = format!("cannot {what}: this copy of the playbooks does not use {name}");
+            let text =
+                format!("cannot apply a setting: this copy of the playbooks does not use {name}");
             let is_option = self.prepared.manager.extra().contains_key(name)
                 && !setting.value.span.path().is_file();
             report(name, error_at(&setting.value.span, text), is_option)?;

@@ -61,8 +61,7 @@ impl Settings<'_> {
     fn check_extra(&self, files: &[File<'_>], warnings: &mut Vec<String>) -> Result<(), Error> {
         let declarations = declarations::get();
         for (name, value) in &**self.prepared.manager.extra() {
-            let is_known = declarations.defaults.contains_key(name)
-                || declarations.setting(name).is_some()
+            let is_known = declarations.setting(name).is_some()
                 || declarations.similar(name).is_some()
                 || name.starts_with("ansible_")
                 || name.starts_with(STATE)

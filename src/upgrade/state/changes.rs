@@ -24,7 +24,6 @@ use crate::upgrade::rollback::decision::{Decided, FailedPart, Failure};
 use crate::upgrade::rollback::node_membership::FormerNodes;
 use crate::upgrade::run::{BeforeRestore, Fact};
 use crate::upgrade::trial::Tried;
-use crate::upgrade::verify::api_ready::{ApiAnswer, Restored};
 use crate::upgrade::verify::health::StartHealth;
 use kup_host::module_utils::Proof;
 
@@ -40,7 +39,7 @@ macro_rules! proofs {
 }
 
 proofs! {
-    |answer: ApiAnswer| Fact::Api(answer.is_ready),
+    |fact: Fact| fact,
     |host: BackedUp| Change::BackedUp(host.0),
     |start: BackupStart| Change::BackupBegan(start.0.as_second()),
     |before: BeforeRestore| Fact::BeforeRestore(before),
@@ -62,7 +61,6 @@ proofs! {
     |plan: Recovery| Change::Recovery(plan.into()),
     |plan: Rehearsal| Change::Rehearsal(plan.into()),
     |plan: Renewal| Change::Renewal(plan.into()),
-    |_: Restored| Fact::Restored,
     |plan: Rollback| Change::Rollback(plan.into()),
     |plan: Switch| Change::Switch(plan),
     |trial: Tried| Change::Tried(trial.lines),

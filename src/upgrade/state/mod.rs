@@ -41,7 +41,7 @@ use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::version::Version;
 
 /// The results of a run's earlier tasks. Each is none until its task has run.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Default, Serialize, JsonSchema)]
 struct RunState {
     /// Whether the command only answers a question, as `kup-play precheck` does.
     only_asks: bool,
@@ -160,39 +160,9 @@ impl RunState {
     fn new(only_asks: bool) -> Self {
         Self {
             only_asks,
-            has_own_packages: false,
-            is_rehearsal: false,
-            is_repeated: false,
-            confirmed: BTreeSet::new(),
-            path: None,
-            plan: None,
-            findings: Vec::new(),
-            missing_images: BTreeMap::new(),
-            images: BTreeMap::new(),
-            downloads: BTreeMap::new(),
-            node_names: BTreeMap::new(),
-            rebooted: BTreeMap::new(),
-            host_work: HostsWork::new(),
             drains: unplanned_drains(),
-            baseline: None,
-            is_baseline_final: false,
-            lost: BTreeSet::new(),
-            backup_began: None,
             backup_suffix: format!("{:06x}", rand::random::<u32>() >> 8),
-            opened_backup: None,
-            member_snapshot: None,
-            trial: None,
-            decision: Decision::default(),
-            rollback: None,
-            restore: None,
-            snapshot_sha256: None,
-            former_nodes: Vec::new(),
-            etcd: None,
-            recovery: None,
-            renewal: None,
-            reconfiguration: None,
-            switch: None,
-            rehearsal: None,
+            ..Self::default()
         }
     }
 

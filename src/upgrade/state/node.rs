@@ -81,23 +81,15 @@ pub(super) struct NodeState {
     reconfiguration: Option<NodeSettings>,
 }
 
-/// The parameters of `tasks/node.yml`, and the file of the setting `node_tasks`.
-#[derive(Debug)]
-pub(super) struct Parameters {
-    step: NodeStep,
-    tasks_file: Option<String>,
+/// Returns the parameters of `tasks/node.yml`, and the file of the setting `node_tasks`.
+pub(super) fn parameters(scope: &TaskScope, run: &Run) -> Result<Parameters, TemplateError> {
+    let _level = Level::enter()?;
+    let tasks_file =
+        "[inventory_dir | default(kup_play_dir), node_tasks] | path_join if node_tasks else none";
+    Ok((NodeStep::read(scope, run)?, evaluate(scope, tasks_file)?.as_str().map(str::to_owned)))
 }
 
-impl Parameters {
-    pub(super) fn read(scope: &TaskScope, run: &Run) -> Result<Self, TemplateError> {
-        let _level = Level::enter()?;
-        let tasks_file = "[inventory_dir | default(kup_play_dir), node_tasks] | path_join if node_tasks else none";
-        Ok(Self {
-            step: NodeStep::read(scope, run)?,
-            tasks_file: evaluate(scope, tasks_file)?.as_str().map(str::to_owned),
-        })
-    }
-}
+type Parameters = (NodeStep, Option<String>);
 
 /// A rollback passes through each minor version before the last, and installs its packages of Kubernetes.
 fn downloads(state: &RunState, host: &str) -> Vec<String> {
@@ -114,7 +106,7 @@ fn downloads(state: &RunState, host: &str) -> Vec<String> {
 
 impl NodeState {
     pub(super) fn new(state: &RunState, scope: &TaskScope, parameters: Parameters) -> Self {
-        let Parameters { step, tasks_file } = parameters;
+        let (step, tasks_file) = parameters;
         let host = scope.host();
         let plan = state.plan.as_ref();
         let rollback = state.rollback.as_ref().map(|rollback| &rollback.plan);

@@ -7,7 +7,7 @@ use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
-use super::node::{self, NodeState, Parameters};
+use super::node::{self, NodeState};
 use super::protections::Protections;
 use super::variable::{self, Kup};
 use super::{Change, RunState, changes};
@@ -88,7 +88,7 @@ pub(super) struct SharedState {
     pub run: SharedRun,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct State {
     pub results: RunState,
     protections: Protections,
@@ -105,12 +105,6 @@ impl SharedState {
     pub(super) fn common(&self) -> Value {
         let State { results, common, .. } = &mut *self.lock();
         common.get_or_insert_with(|| variable::common(results, &self.run.get())).clone()
-    }
-}
-
-impl State {
-    fn new(results: RunState) -> Self {
-        Self { results, protections: Protections::default(), common: None }
     }
 }
 
@@ -138,7 +132,8 @@ impl RunSupervisor {
     fn with_state(files: CurrentFiles, results: RunState) -> Self {
         let run = SharedRun::default();
         run.alter(|run| run.is_procedure = !results.only_asks);
-        Self { files, state: SharedState { state: Arc::new(Mutex::new(State::new(results))), run } }
+        let state = Arc::new(Mutex::new(State { results, ..State::default() }));
+        Self { files, state: SharedState { state, run } }
     }
 }
 
@@ -182,7 +177,7 @@ impl Supervisor for RunSupervisor {
 
     fn admit(&self, call: &Call<'_>) -> Result<Vec<Milestone>, Failure> {
         let Some(needs) = call.needs.filter(|_| !call.check) else { return Ok(Vec::new()) };
-        let parameters = Parameters::read(call.scope, &self.state.run.get())?;
+        let parameters = node::parameters(call.scope, &self.state.run.get())?;
         let wants_trial = wants_trial(call.scope)?;
 
         let state = self.state.lock();
@@ -225,7 +220,7 @@ impl Supervisor for RunSupervisor {
         if call.module == K8sHealth::DECLARATION.name {
             let first = node::control_planes(call.scope).into_iter().next();
             let given = GivenSettings::from_task(call.scope, first.as_deref())?;
-            changes.extend((!given.is_empty()).then(|| json!(Fact::Verification(given))));
+            changes.push(json!(Fact::Verification(given)));
         }
         Ok(changes)
     }
@@ -266,7 +261,7 @@ impl Supervisor for RunSupervisor {
 
     fn begin_round(&self) {
         let mut state = self.state.lock();
-        *state = State::new(state.results.next_round());
+        *state = State { results: state.results.next_round(), ..State::default() };
         self.state.run.alter(Run::begin_round);
     }
 }

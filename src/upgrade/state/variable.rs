@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::RunState;
-use super::node::{self, NodeState, Parameters};
+use super::node::{self, NodeState};
 use super::supervisor::SharedState;
 use crate::template::{self, TemplateError, Value};
 use crate::upgrade::inventory::CONTROL_PLANES;
@@ -142,7 +142,7 @@ pub(super) struct Kup {
 impl Kup {
     fn node(&self) -> Result<Value, TemplateError> {
         // The templates of the parameters can read the state too, so it is not locked yet.
-        let parameters = Parameters::read(&self.scope, &self.state.run.get())?;
+        let parameters = node::parameters(&self.scope, &self.state.run.get())?;
         Ok(to_value(&NodeState::new(&self.state.lock().results, &self.scope, parameters)))
     }
 }

@@ -44,7 +44,7 @@ pub(super) struct Trial {
     /// Version of the packages, exact or with `*` as a wildcard. Default: any package of the version.
     package_version: Option<Text>,
     /// Package repository, as `address` of `kube_repository`. Default: `switch`.
-    #[serde(default = "switch")]
+    #[serde(default = "super::path::switch")]
     repository: Text,
     /// Source of the programs on hosts without packages of Kubernetes, as in `kube_packages`.
     programs: Option<programs::Source>,
@@ -77,10 +77,6 @@ pub(super) struct Trial {
     /// Names of kubeadm's checks whose errors do not count, as in `kubeadm`. Default: none.
     #[serde(default)]
     ignore_preflight_errors: TextList,
-}
-
-fn switch() -> Text {
-    Text("switch".to_owned())
 }
 
 /// The findings of a trial, or else a sentence about what it has shown.

@@ -11,6 +11,7 @@ use crate::actions::{
 };
 use crate::kubernetes::poll::{Check, Poll};
 use crate::upgrade::cluster::{self, ClusterContext};
+use crate::upgrade::run::Fact;
 use kup_host::module_utils::args::{Flag, Number};
 
 const PAUSE: Duration = Duration::from_secs(1);
@@ -21,7 +22,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 #[serde(deny_unknown_fields)]
 pub(crate) struct ApiReady {
     /// Seconds to wait. Default: 300.
-    #[serde(default = "super::default_timeout")]
+    #[serde(default = "cluster::default_timeout")]
     timeout: Number,
     /// Only ask: succeed in any case, and set `kup.has_api`. Default: false.
     #[serde(default)]
@@ -29,13 +30,6 @@ pub(crate) struct ApiReady {
     /// With `optional`, whether the API was ready when it was last asked. Otherwise it is not waited for. Default: true.
     #[serde(default = "Flag::yes")]
     was_ready: Flag,
-}
-
-/// The API is ready again after a restore of etcd.
-pub(crate) struct Restored;
-
-pub(crate) struct ApiAnswer {
-    pub is_ready: bool,
 }
 
 impl Action for ApiReady {
@@ -47,9 +41,8 @@ impl Action for ApiReady {
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if self.optional.0 {
             let seconds = if self.was_ready.0 && !context.check { self.timeout } else { Number(0) };
-            return Ok(Outcome::default().proving(ApiAnswer {
-                is_ready: wait(context, seconds).await? == Check::Done(()),
-            }));
+            let is_ready = wait(context, seconds).await? == Check::Done(());
+            return Ok(Outcome::default().proving(Fact::Api(is_ready)));
         }
 
         if !context.check {
@@ -63,7 +56,7 @@ impl Action for ApiReady {
                 )));
             }
         }
-        Ok(Outcome::default().proving(Restored).proving(ApiAnswer { is_ready: true }))
+        Ok(Outcome::default().proving(Fact::Restored).proving(Fact::Api(true)))
     }
 }
 

@@ -32,7 +32,7 @@ pub(crate) struct ClusterTest {
     #[serde(default = "Flag::yes")]
     enabled: Flag,
     /// Seconds to wait for the cluster's DNS. Default: 300.
-    #[serde(default = "super::default_timeout")]
+    #[serde(default = "cluster::default_timeout")]
     timeout: Number,
     /// Patterns of DaemonSets that are left out, as in `node_test`. Default: none.
     #[serde(default)]

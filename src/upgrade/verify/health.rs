@@ -145,7 +145,7 @@ impl K8sHealth {
         }
 
         if let Some(run) = context.run() {
-            context.record(&self.expectation().exceptions()?);
+            self.own_demands(context)?;
             self.keep_stored(context, &run, &api, &survey.nodes).await;
         }
         let lost = self.lost(&api, &start.health).await?;
@@ -183,12 +183,14 @@ impl K8sHealth {
         }
     }
 
-    fn expectation(&self) -> Expectation<'_> {
-        Expectation {
-            before: self.before.as_ref(),
-            ignored: &self.ignore.0,
-            findings: &self.ignore_findings.0,
-        }
+    /// Returns what the task demands, and lets the baseline and the last look of the run leave out the same objects.
+    fn own_demands(&self, context: &Context) -> Result<Demands, Error> {
+        let (before, findings) = (self.before.as_ref(), &self.ignore_findings.0);
+        let demands = Expectation { before, ignored: &self.ignore.0, findings }.demands(context)?;
+
+        let (ignored, accepted) = (demands.ignored.clone(), demands.accepted.clone());
+        context.record(&Fact::Exceptions { ignored, accepted });
+        Ok(demands)
     }
 
     /// Returns the workloads and Services that the run cannot bring back.
@@ -275,8 +277,7 @@ impl K8sHealth {
         api: &Api,
         awaits_earlier: bool,
     ) -> Result<Demands, Error> {
-        let mut demands = self.expectation().demands(context)?;
-        context.record(&self.expectation().exceptions()?);
+        let mut demands = self.own_demands(context)?;
         context.record(&Fact::Compared { demands_repairs: awaits_earlier });
         if !awaits_earlier {
             return Ok(demands);

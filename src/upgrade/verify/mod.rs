@@ -13,9 +13,3 @@ pub(crate) mod verification;
 pub(crate) mod verify_versions;
 pub(crate) mod versions;
 pub(crate) mod watch;
-
-use kup_host::module_utils::args::Number;
-
-fn default_timeout() -> Number {
-    Number(300)
-}

@@ -28,7 +28,7 @@ pub(crate) struct NodeReady {
     #[serde(default)]
     kubelet_version: Text,
     /// Maximum time to wait in seconds. Default: 300.
-    #[serde(default = "super::default_timeout")]
+    #[serde(default = "cluster::default_timeout")]
     timeout: Number,
 }
 

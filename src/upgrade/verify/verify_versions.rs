@@ -56,7 +56,7 @@ pub(crate) struct VerifyVersions {
     #[serde(default)]
     configuration: Flag,
     /// Seconds to wait for components, and for nodes that were Ready a moment ago. Default: 300.
-    #[serde(default = "super::default_timeout")]
+    #[serde(default = "cluster::default_timeout")]
     timeout: Number,
     /// The task belongs to a rollback, which only warns about a node that has to stay cordoned, and fails for any schedulable one
     /// whose kubelet is newer than an API server. Default: false.

@@ -9,19 +9,14 @@ use kup_host::module_utils::glob;
 
 /// Name of a task, or a glob that matches it.
 #[derive(Clone, Debug)]
-pub(super) struct TaskPattern {
-    pattern: String,
-}
+pub(super) struct TaskPattern(String);
 
 impl TaskPattern {
     /// Returns true if the pattern matches the task's name, with or without its role.
     pub(super) fn matches(&self, task: &Task) -> bool {
         let name = task.name.as_ref().and_then(Node::as_str);
-        name.is_some_and(|name| self.matches_name(name)) || self.matches_name(&task.title(name))
-    }
-
-    fn matches_name(&self, name: &str) -> bool {
-        name == self.pattern || glob::matches(&self.pattern, name)
+        let matches = |name: &str| name == self.0 || glob::matches(&self.0, name);
+        name.is_some_and(matches) || matches(&task.title(name))
     }
 }
 
@@ -31,7 +26,7 @@ pub(super) struct StartAt(Mutex<Option<TaskPattern>>);
 
 impl StartAt {
     pub(super) fn new(settings: &Settings) -> Self {
-        Self(Mutex::new(settings.start_at_task.clone().map(|pattern| TaskPattern { pattern })))
+        Self(Mutex::new(settings.start_at_task.clone().map(TaskPattern)))
     }
 
     /// Returns the task with which a play starts, if `--start-at-task` is in effect; `Err` if the
@@ -50,7 +45,7 @@ impl StartAt {
     /// Returns the value of `--start-at-task` if no play has this task.
     pub(super) fn missing_task(&self) -> Option<String> {
         let pattern = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        pattern.as_ref().map(|wanted| wanted.pattern.clone())
+        pattern.as_ref().map(|wanted| wanted.0.clone())
     }
 }
 
@@ -71,9 +66,8 @@ mod tests {
 
     #[test]
     fn pattern_matches_the_whole_name_or_a_glob() {
-        let matches = |pattern: &str, name: &str| {
-            TaskPattern { pattern: pattern.to_owned() }.matches(&task(name))
-        };
+        let matches =
+            |pattern: &str, name: &str| TaskPattern(pattern.to_owned()).matches(&task(name));
         assert!(matches("Plan the upgrade", "Plan the upgrade"));
         assert!(matches("* the *", "Plan the upgrade"));
         assert!(!matches("Plan", "Plan the rollback"));

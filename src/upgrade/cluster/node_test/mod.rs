@@ -46,7 +46,7 @@ pub(crate) struct NodeTest {
     #[serde(default = "Flag::yes")]
     enabled: Flag,
     /// Seconds to wait for DaemonSet pods, devices and drivers. Default: 300.
-    #[serde(default = "default_timeout")]
+    #[serde(default = "cluster::default_timeout")]
     timeout: Number,
     /// Count `timeout` from the end of their pulls and startup probes. Default: false.
     #[serde(default)]
@@ -123,10 +123,6 @@ impl From<&Verdicts> for Tested {
         let checks = failed.chain(all.working()).chain(all.unchecked().map(|(check, _)| check));
         Self { verdicts: checks.map(|check| (check.to_string(), all.0[check].clone())).collect() }
     }
-}
-
-fn default_timeout() -> Number {
-    Number(300)
 }
 
 impl Action for NodeTest {

@@ -76,7 +76,7 @@ pub(crate) struct UpgradeGuard {
     #[serde(default = "alerts::critical")]
     prometheus_query: Text,
     /// Maximum time to wait in seconds. Default: 300.
-    #[serde(default = "default_timeout")]
+    #[serde(default = "cluster::default_timeout")]
     timeout: Number,
     /// Count `timeout` from the last progress. Databases and storage then have an hour. Default: false.
     #[serde(default)]
@@ -125,10 +125,6 @@ enum Conditions {
     Data,
     /// For a host that runs a member of etcd and no control plane: all members, the API, and alerts.
     Etcd,
-}
-
-fn default_timeout() -> Number {
-    Number(300)
 }
 
 impl Action for UpgradeGuard {

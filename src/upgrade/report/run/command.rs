@@ -9,6 +9,7 @@ use super::extent::Selection;
 use crate::journal::Start;
 use crate::template::normal_path;
 use crate::upgrade::options::{OPERATOR_RUN, quoted};
+use crate::upgrade::playbooks::builtin;
 
 /// Variables for `--to`, in journals that do not have the option itself.
 const TARGETS: [&str; 3] = ["kube_version", "rollback_version", "verify_version"];
@@ -174,17 +175,10 @@ fn variable(variables: &str, names: &[&str]) -> Option<String> {
 /// Returns the name of a built-in playbook, or of a file that it includes, and other paths as they are. The program
 /// writes its playbooks to `playbooks/VERSION-HASH` in its own directory.
 pub(crate) fn playbook_name(path: &str) -> Cow<'_, str> {
-    let is_copy = |name: &str| {
-        name.rsplit_once('-').is_some_and(|(version, hash)| {
-            version.starts_with(|c: char| c.is_ascii_digit())
-                && hash.len() == 8
-                && hash.chars().all(|c| c.is_ascii_hexdigit())
-        })
-    };
     let name = path.split_once("/kup-play/playbooks/").or_else(|| path.split_once("/playbooks/"));
     let name = name.and_then(|(_, rest)| rest.split_once('/'));
     match name {
-        Some((directory, name)) if is_copy(directory) => normal_path(name).into(),
+        Some((directory, name)) if builtin::is_copy(directory.as_ref()) => normal_path(name).into(),
         _ => path.into(),
     }
 }
