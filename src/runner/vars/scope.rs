@@ -187,7 +187,7 @@ impl Scope for TaskScope {
 
     fn convert(&self, name: &str, node: &Node, value: Value) -> Result<Value, TemplateError> {
         match self.manager.declarations().and_then(|declared| declared.setting(name)) {
-            Some(setting) => typed_result(setting, name, &node.span, value),
+            Some(setting) => typed_result(setting, name, node, value),
             None => Ok(value),
         }
     }

@@ -51,14 +51,18 @@ pub(super) fn typed(declared: &Declarations, name: &str, variable: Variable) -> 
 pub(super) fn typed_result(
     setting: &Argument,
     name: &str,
-    span: &Span,
+    source: &Node,
     value: template::Value,
 ) -> Result<template::Value, TemplateError> {
     if value.is_undefined() || template::is_omit(&value) {
         return Ok(value);
     }
-    let rendered = Node::from_json(&template::to_json(&value)?, span);
-    let converted = setting.convert(name, &rendered);
+    // A literal has its type already, or is a variable of other playbooks that the run does not use.
+    let rendered = template::to_json(&value)?;
+    if rendered == source.to_json() {
+        return Ok(value);
+    }
+    let converted = setting.convert(name, &Node::from_json(&rendered, &source.span));
     let converted = converted.map_err(|error| TemplateError::new(error.to_string()))?;
     Ok(converted.map_or(value, |node| template::from_json(&node.to_json())))
 }
