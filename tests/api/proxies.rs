@@ -11,7 +11,7 @@ use crate::support::versions::{new, old};
 const NODES: [&str; 3] = ["cp1", "w1", "w2"];
 
 /// Starts a cluster whose API server is listed in its Service. Only scripted hosts connect to that.
-fn start(nodes: &[&str]) -> (Cluster, Hosts) {
+pub(crate) fn start(nodes: &[&str]) -> (Cluster, Hosts) {
     let (cluster, hosts) = Cluster::with_hosts(nodes);
     cluster.apply(
         &json!({"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",

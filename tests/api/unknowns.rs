@@ -2,9 +2,10 @@
 
 use serde_json::json;
 
-use crate::cluster::{App, BREAK_APP, Call, Cluster, Kind, Mode};
+use crate::cluster::{App, BREAK_APP, Call, Cluster, Kind, Mode, Restart};
 use crate::resumes::restore_of_backup;
 use crate::support::test::Test;
+use crate::support::versions::{new, number};
 
 const BASELINE: &str = "kube-system/kup-play-baseline";
 const CHANGES: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kup-play-changes";
@@ -13,7 +14,8 @@ const CHANGES: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/lease
 fn procedure(user: &Test, tasks: &str) -> Test {
     user.arg("init").run();
     let tasks = format!("- lock_cluster:\n- import_tasks: tasks/baseline.yml\n{tasks}");
-    let play = format!("- hosts: w1\n  tasks:\n{}", textwrap::indent(&tasks, "    "));
+    let play =
+        format!("- hosts: w1\n  become: true\n  tasks:\n{}", textwrap::indent(&tasks, "    "));
     user.file("site.yml", play).file("group_vars/all.yml", "ready_timeout: 0").args("site.yml")
 }
 
@@ -73,4 +75,37 @@ fn failed_read_stops_a_step_or_is_reported() {
     procedure(&colleague, "- fail:").code(2).run();
     proxy.set(Mode::RejectRead(CHANGES));
     colleague.args("resume --yes").code(4).run().assert_message("whether another run has changed");
+}
+
+#[test]
+fn baseline_says_what_it_could_not_measure() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
+    let proxy = cluster.proxy(Mode::RejectRead("/apis/discovery.k8s.io/v1/endpointslices"));
+    let user = hosts.user(&cluster).through(&proxy);
+
+    procedure(&user, "").start().end();
+    user.arg("report").start().end().assert_message("measurement of the network");
+
+    proxy.set(Mode::Forward);
+    hosts.change("cp1", |host| number(new()).clone_into(&mut host.kubelet));
+    cluster
+        .wait_for(Kind::NODE, "cp1", |node| node["status"]["nodeInfo"]["kubeletVersion"] == new());
+    hosts.fail(Call::first("cp1", "changes_host"));
+    let output = procedure(&hosts.user(&cluster), "").run();
+    output.assert_message("cannot look for an unfinished upgrade");
+}
+
+#[test]
+fn failed_probe_of_the_api_does_not_skip_the_wait_for_the_service_proxies() {
+    let (cluster, hosts) = crate::proxies::start(&["cp1", "w1", "w2"]);
+    hosts.restart_api(Restart { age: 0, lag: ("w2", 0) });
+    let proxy = cluster.proxy(Mode::RejectRead("/readyz"));
+
+    hosts
+        .user(&cluster)
+        .through(&proxy)
+        .tasks("w1", "- {upgrade_guard: {conditions: drain}, become: true}")
+        .run();
+
+    assert!(hosts.take_probed().iter().any(|host| host == "w2"));
 }
