@@ -101,12 +101,12 @@ fn template_can_read_what_the_run_defines_later() {
 fn variable_of_other_playbooks_keeps_its_value_if_the_run_does_not_use_the_setting() {
     let foreign = json!({"kubeadm_patches": [{"target": "etcd"}]});
     let run = procedure(&Map::new(), &foreign, &json!({}));
-    let tasks =
-        "[{import_tasks: tasks/soak.yml, when: false}, {include_tasks: '{{ \"own\" }}.yml'}]";
-    let run =
-        run.file("site.yml", format!("- {{hosts: all, gather_facts: false, tasks: {tasks}}}"));
+    let tasks = json!([
+        {"import_tasks": "tasks/soak.yml", "when": false},
+        {"debug": {"msg": "{{ lookup('template', 'own.j2') }}"}},
+    ]);
+    let play = json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]);
+    let run = run.file("site.yml", play.to_string());
 
-    run.file("own.yml", "- debug: {msg: '{{ kubeadm_patches[0].target }}'}")
-        .stdout_contains("etcd")
-        .run();
+    run.file("own.j2", "for {{ kubeadm_patches[0].target }}").stdout_contains("for etcd").run();
 }
