@@ -105,7 +105,7 @@ impl Action for ControlPlaneJoin {
                 Ok(description) => others.push(description.patches),
                 // It can be lost too, and wait for its own replacement.
                 Err(error) => context.urgent(format!(
-                    "{host} may lack edits of the other control plane nodes: cannot read those of {other}: {}",
+                    "cannot read the edits of {other}, so {host} may lack them: {}",
                     error.message()
                 )),
             }
