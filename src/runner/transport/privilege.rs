@@ -28,6 +28,9 @@ const PASSWORD_ERRORS: [&str; 7] = [
     "incorrect authentication attempt",
 ];
 
+/// Part of the message of a sudo with the option `requiretty`.
+const NEEDS_TERMINAL: &str = "must have a tty";
+
 /// A command line that runs a script in `/bin/sh` as another user, and the markers in its output.
 pub(super) struct PrivilegedCommand {
     pub command: String,
@@ -99,6 +102,9 @@ impl PrivilegedCommand {
                 let ended = tokio::time::timeout(GRACE, channel.process.wait()).await;
                 let code = ended.ok().flatten();
                 let _ = tokio::time::timeout(GRACE, stderr.ended()).await;
+                if stderr.text().contains(NEEDS_TERMINAL) {
+                    return Err(needs_terminal(link).await);
+                }
                 Err(self.refused(target, code, &stderr.text()))
             }
             Ok(Err(error)) => Err(error),
@@ -208,6 +214,17 @@ fn sudo_flags(target: &Become) -> String {
         flags.push("-S");
     }
     flags.join(" ")
+}
+
+/// Returns the error for `requiretty`. The host is asked for the login, which ssh's configuration can choose.
+async fn needs_terminal(link: &Link) -> ConnectionError {
+    let asked = Box::pin(super::raw::run(link, None, "id -un", &[])).await;
+    let login = asked.as_ref().ok().and_then(|output| output.stdout.lines().last());
+    ConnectionError::Become(format!(
+        "cannot use sudo: its option requiretty demands a terminal\n\
+         hint: add this line to the end of the sudoers file of each host: Defaults:{} !requiretty",
+        login.unwrap_or("LOGIN")
+    ))
 }
 
 fn missing_password(target: &Become) -> ConnectionError {

@@ -94,6 +94,14 @@ async fn sudo_error_is_shown_when_not_permitted() {
 }
 
 #[tokio::test]
+async fn requiretty_gets_the_line_that_lifts_it() {
+    let users = format!("{USERS}\necho 'Defaults:ops requiretty' >> /etc/sudoers.d/kup");
+    let sshd = Sshd::with(&users, "SetEnv LANG=C");
+    let message = become_error(&sshd, "ops", &sudo("root", None)).await;
+    assert!(message.ends_with(": Defaults:ops !requiretty"), "{message}");
+}
+
+#[tokio::test]
 async fn become_fails_when_sudo_is_missing() {
     let sshd = host();
     let target = Become { exe: Some("/usr/bin/no-sudo-here".to_owned()), ..sudo("root", None) };
