@@ -305,6 +305,19 @@ fn resume_refuses_changed_playbook_unless_asked() {
 }
 
 #[test]
+fn accepted_change_is_remembered_until_the_next_one() {
+    let test = playbook(FAILING);
+    play(&test).code(2).run();
+    test.file("site.yml", format!("{FAILING}# accepted\n"));
+    test.args("resume --changed").code(2).run();
+
+    test.args("resume").code(2).run();
+
+    test.file("site.yml", FAILING);
+    assert!(test.args("resume").code(1).run().contains("files have changed"));
+}
+
+#[test]
 fn resume_refuses_changed_inventories_variables_and_templates() {
     let site = "
 - hosts: a

@@ -158,7 +158,10 @@ fn continue_recording(
     let decisions = settle_in_doubt(&mut progress, options.in_doubt)?;
     let variables = resume_variables::to_record(&options.extra_vars, prepared)?;
     let (at, operator, version) = (journal::now(), journal::operator(), journal::FORMAT);
-    recording.journal.put(&Record::Resumed { at, operator, version, variables });
+    let accepted = recording.history.start.as_ref().filter(|_| options.changed);
+    let files = accepted
+        .map(|start| start.files.iter().filter_map(|file| journal::hash_of(&file.path)).collect());
+    recording.journal.put(&Record::Resumed { at, operator, version, variables, files });
     for decision in &decisions {
         recording.journal.put(decision);
     }

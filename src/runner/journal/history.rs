@@ -183,8 +183,11 @@ impl History {
     fn take(&mut self, record: Record) {
         match record {
             Record::Run(start) => self.start = Some(start),
-            Record::Resumed { variables, .. } => {
+            Record::Resumed { variables, files, .. } => {
                 self.code = None;
+                if let Some((start, files)) = self.start.as_mut().zip(files) {
+                    start.files = files;
+                }
                 self.resumed_with.extra_vars.extend(variables.extra_vars);
                 self.resumed_with.withheld.extend(variables.withheld);
             }

@@ -137,6 +137,9 @@ pub enum Record {
         version: Format,
         #[serde(flatten)]
         variables: ResumeVariables,
+        /// The files of the run as they are now, if the user has accepted their changes.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        files: Option<Vec<FileHash>>,
     },
     /// A play starts on a batch of hosts.
     Play {
