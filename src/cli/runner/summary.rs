@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result};
 
-use crate::journal::Store;
+use crate::journal::{State, Store};
 use crate::upgrade::report::RunReport;
 
 /// Prints the summary of a run that has just ended, if it was about a cluster or the user has given a command for one.
@@ -18,10 +18,15 @@ pub(crate) fn print(id: &str, is_command: bool) {
             // The output has already said so.
             return Ok(String::new());
         }
-        Ok(if is_command || report.is_about_cluster() {
-            report.closing_lines()
-        } else {
-            String::new()
+        Ok(match run.state {
+            _ if !is_command && !report.is_about_cluster() => String::new(),
+            // This process has recorded its end, so the journal also lacks the steps before that.
+            State::Dead => format!(
+                "cannot summarize the run: its journal {} could not be written to the end\n\
+                 hint: free some space there; 'kup-play status' shows the cluster, and 'kup-play resume {id}' continues\n",
+                store.path(id).display()
+            ),
+            _ => report.closing_lines(),
         })
     };
     // The run itself does not depend on its summary.
