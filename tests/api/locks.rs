@@ -117,6 +117,16 @@ fn runs_without_the_api_meet_in_any_order_of_hosts() {
     std::fs::write(&file, left.to_string()).expect("cannot write the file");
     hosts.user(&cluster).tasks("cp1", lock).run().assert_no_message("took over");
     assert!(!file.exists());
+
+    // The holder was killed a moment ago, on another machine.
+    left["holder"] = json!("ann@laptop r1");
+    left["heartbeat"] = json!(jiff::Timestamp::now().as_second() + 3600);
+    std::fs::write(&file, left.to_string()).expect("cannot write the file");
+    let mut breaker = second.through(&proxy).arg("--break-lock").start();
+    breaker.wait_for_message("for a heartbeat of ann@laptop");
+    left["heartbeat"] = json!(0);
+    std::fs::write(&file, left.to_string()).expect("cannot write the file");
+    breaker.exits_with(0).assert_message("because it was unresponsive");
 }
 
 #[test]

@@ -96,12 +96,19 @@ pub struct Holder {
     pub since: String,
     /// Whether its heartbeat has not expired, by the clock of this host.
     pub alive: bool,
+    /// Time of the last heartbeat, in seconds since the Unix epoch.
+    pub heartbeat: u64,
 }
 
 impl Lock {
     fn describe(&self, now: u64) -> Holder {
         let alive = now.saturating_sub(self.heartbeat) < DURATION;
-        Holder { identity: self.holder.clone(), since: self.since.clone(), alive }
+        Holder {
+            identity: self.holder.clone(),
+            since: self.since.clone(),
+            alive,
+            heartbeat: self.heartbeat,
+        }
     }
 }
 

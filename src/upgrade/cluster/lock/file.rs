@@ -1,5 +1,6 @@
 //! The lock file on one control plane node.
 
+use super::holding::OBSERVATION;
 use crate::actions::call::parse_response;
 use crate::actions::{Error, Outcome, Remote};
 use crate::kubernetes::lease::{Acquisition, Heartbeat, Holder};
@@ -49,6 +50,24 @@ impl LockFile {
     /// Returns the holder without acquiring the lock.
     pub(super) async fn holder(&self, identity: &str) -> Result<Option<Holder>, Error> {
         Ok(self.status(ClusterLock::renew(identity)).await?.holder.map(holder))
+    }
+
+    /// Waits until it is known whether another holder is active: its heartbeat is renewed, or expires.
+    pub(super) async fn observe(&self, identity: &str) -> Result<(), Error> {
+        let heartbeat = async || {
+            let holder = self.status(ClusterLock::renew(identity)).await?.holder;
+            Ok::<_, Error>(holder.filter(|holder| holder.alive).map(|holder| holder.heartbeat))
+        };
+        let first = heartbeat().await?;
+
+        // A heartbeat from the future of the host's clock would not expire.
+        for _ in 0..=cluster_lock::DURATION / OBSERVATION.as_secs() {
+            if first.is_none() || heartbeat().await? != first {
+                break;
+            }
+            tokio::time::sleep(OBSERVATION).await;
+        }
+        Ok(())
     }
 
     pub(super) async fn last_changes(&self, identity: &str) -> Result<LastChanges, Error> {

@@ -101,6 +101,11 @@ impl LockFiles {
         answers.into_iter().flatten().collect()
     }
 
+    /// Waits until it is known whether the holders are active. The acquisition reports a file that cannot be read.
+    pub(super) async fn observe(&self, identity: &str) {
+        join_all(self.0.iter().map(|file| file.observe(identity))).await;
+    }
+
     /// Renews the files. Returns false if this run has lost one, and None if no node has answered in time.
     pub(super) async fn renew(&self, identity: &str, limit: Duration) -> Option<bool> {
         let renewals = self.0.iter().map(|file| timeout(limit, file.renew(identity)));

@@ -23,8 +23,8 @@ use kup_node::cluster_lock::NEWER;
 
 /// Interval between renewals; the lock expires after 30 seconds.
 pub(super) const HEARTBEAT: Duration = Duration::from_secs(5);
-/// Interval between looks at a Lease whose holder may be unresponsive.
-const OBSERVATION: Duration = Duration::from_secs(2);
+/// Interval between looks at a lock whose holder may be unresponsive.
+pub(super) const OBSERVATION: Duration = Duration::from_secs(2);
 /// Time limit for releasing the lock, so that the end of the run is not delayed.
 pub(super) const RELEASE: Duration = Duration::from_secs(10);
 
@@ -185,6 +185,13 @@ async fn try_acquire(
     if !wanted.files.is_empty() {
         let has_free_lease = held.api.is_some() && from.is_none();
         let yields = |holder: &Holder| can_take_over(guard, guard.run.break_lock, holder);
+        if guard.run.break_lock == BreakLock::Dead {
+            let holders = wanted.files.holders(identity).await;
+            if let Some(holder) = holders.iter().flatten().find(|holder| !yields(holder)) {
+                announce_wait(context, holder);
+                wanted.files.observe(identity).await;
+            }
+        }
         let taken = wanted.files.acquire(identity, has_free_lease, yields).await;
         let taken = taken.map(|(taken, files)| {
             held.files = files;
@@ -282,11 +289,7 @@ async fn acquire_lease(
                 if break_lock == BreakLock::Dead && holder.heartbeat == Heartbeat::Unknown =>
             {
                 if !std::mem::replace(&mut is_announced, true) {
-                    let seconds = lease::DURATION.as_secs();
-                    context.urgent(format!(
-                        "waiting up to {seconds} seconds for a heartbeat of {}",
-                        holder.identity
-                    ));
+                    announce_wait(context, &holder);
                 }
                 tokio::time::sleep(OBSERVATION).await;
             }
@@ -295,6 +298,12 @@ async fn acquire_lease(
             Err(error) => return Err(error.into()),
         }
     }
+}
+
+fn announce_wait(context: &Context, holder: &Holder) {
+    let seconds = lease::DURATION.as_secs();
+    context
+        .urgent(format!("waiting up to {seconds} seconds for a heartbeat of {}", holder.identity));
 }
 
 fn can_take_over(guard: &Guard, break_lock: BreakLock, holder: &Holder) -> bool {
