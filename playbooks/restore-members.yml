@@ -169,6 +169,10 @@
   become: true
   gather_facts: false
   tasks:
+    # The API that these tasks need is back only after a real restore.
+    - meta: end_play
+      when: ansible_check_mode
+
     - name: Check the Nodes that differ from the snapshot
       node_membership: {state: completed}
       when: kup.recovery is none
@@ -196,7 +200,6 @@
         that: kup_written.resources[0].data.token == kup.restore.token
         quiet: true
       run_once: true
-      when: not ansible_check_mode
 
     - name: Delete the test object
       k8s:
@@ -216,7 +219,7 @@
         timeout: "{{ ready_timeout }}"
 
     - import_tasks: tasks/dns.yml
-      when: not ansible_check_mode and kup.recovery is none
+      when: kup.recovery is none
 
     - name: Remove the copied snapshot
       file:
@@ -234,4 +237,4 @@
         kup_lost: "{{ kup_before - kup_restored.revision }}"
         # Without the previous data, or after another restore, the revisions tell nothing.
         kup_is_known: "{{ 0 <= kup_lost < 1000000000 }}"
-      when: not ansible_check_mode and (kup.recovery is none or kup_restored.kept)
+      when: kup.recovery is none or kup_restored.kept

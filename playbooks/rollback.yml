@@ -28,12 +28,15 @@
 - import_playbook: restore-members.yml
   when: kup.rollback.phases.etcd
 
+# Only a real rollback brings back the API that the rest needs.
 - import_playbook: rollback/records.yml
-  when: kup.rollback.phases.records
+  when: kup.rollback.phases.records and (kup.rollback.api or not ansible_check_mode)
 
 - import_playbook: rollback/cordons.yml
+  when: kup.rollback.api or not ansible_check_mode
 
 - import_playbook: verify.yml
+  when: kup.rollback.api or not ansible_check_mode
 
 # For the summary of a run that rolls back by itself.
 - name: Record the result
