@@ -16,12 +16,12 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value as Json, json};
 use ureq::Agent;
-use ureq::tls::{Certificate, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig, parse_pem};
+use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
 
 use super::results::Advanced;
 use crate::etcd::{Credentials, LocalMember};
 use kup_host::module_utils::tasks::stop_requested;
-use kup_host::module_utils::{Context, Failure, Outcome};
+use kup_host::module_utils::{Context, Failure, Outcome, http};
 
 /// Written outside of `/registry`, which holds the apiserver's keys.
 const KEY: &str = "/kup-play/revision";
@@ -73,9 +73,7 @@ struct Etcd {
 impl Etcd {
     fn new(member: &LocalMember) -> Result<Self, Failure> {
         let Credentials { ca, certificate, key } = member.credentials()?;
-        let key = read(&key)?;
-        let key = PrivateKey::from_pem(&key).map_err(|error| Failure::new(error.to_string()))?;
-        let client = ClientCert::new_with_certs(&certificates(&certificate)?, key);
+        let client = http::client_certificate(&certificate, &key).map_err(Failure::new)?;
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let tls = TlsConfig::builder()
             .unversioned_rustls_crypto_provider(provider)
@@ -131,16 +129,13 @@ fn parse_revision(answer: &str) -> Result<i64, String> {
 }
 
 fn certificates(path: &Path) -> Result<Vec<Certificate<'static>>, Failure> {
-    let pem = read(path)?;
+    let pem = fs::read(path)
+        .map_err(|error| kup_host::module_utils::files::cannot("read", path, &error))?;
     let items = parse_pem(&pem).filter_map(|item| match item {
         Ok(PemItem::Certificate(certificate)) => Some(certificate),
         _ => None,
     });
     Ok(items.collect())
-}
-
-fn read(path: &Path) -> Result<Vec<u8>, Failure> {
-    fs::read(path).map_err(|error| kup_host::module_utils::files::cannot("read", path, &error))
 }
 
 #[cfg(test)]

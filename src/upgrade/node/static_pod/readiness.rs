@@ -32,9 +32,14 @@ impl Probe {
         let address = flag("bind-address").and_then(|address| address.parse::<IpAddr>().ok());
         let address = address.filter(|address| !address.is_unspecified());
         let address = SocketAddr::new(address.unwrap_or(Ipv4Addr::LOCALHOST.into()), port);
+        // The server can run with files that were damaged since. By default, it also answers without a certificate.
+        let pair = file("kubelet-client-certificate").zip(file("kubelet-client-key"));
+        let (client_cert, client_key) = pair
+            .filter(|(certificate, key)| http::client_certificate(certificate, key).is_ok())
+            .unzip();
         let request = Request {
-            client_cert: file("kubelet-client-certificate"),
-            client_key: file("kubelet-client-key"),
+            client_cert,
+            client_key,
             // The certificate of the server need not have this address.
             validate_certs: false,
             use_proxy: false,

@@ -1,6 +1,7 @@
 //! HTTP connections: name resolution by the host, its CA certificates, proxies from the task's
 //! environment, and Unix sockets.
 
+use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::os::unix::net::UnixStream;
@@ -8,6 +9,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use rustls::pki_types::PrivateKeyDer;
+use rustls::pki_types::pem::PemObject;
+use rustls::sign::CertifiedKey;
 use ureq::config::AutoHeaderValue;
 use ureq::http::{self, Uri};
 use ureq::tls::{Certificate, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig, parse_pem};
@@ -200,12 +204,29 @@ fn tls(request: &Request, context: &Context) -> Result<TlsConfig, String> {
     };
     if let Some(path) = &request.client_cert {
         let key = request.client_key.as_ref().unwrap_or(path);
-        let certificates = certificates(path)?;
-        let pem = read(key)?;
-        let key = PrivateKey::from_pem(&pem).map_err(|error| error.to_string())?;
-        tls = tls.client_cert(Some(ClientCert::new_with_certs(&certificates, key)));
+        tls = tls.client_cert(Some(client_certificate(path, key)?));
     }
     Ok(tls.build())
+}
+
+/// Reads a certificate and its key. ureq would panic at a pair that rustls refuses.
+pub fn client_certificate(certificate: &Path, key: &Path) -> Result<ClientCert, String> {
+    let (chain, pem) = (certificates(certificate)?, read(key)?);
+    let unusable = |error: &dyn Display| {
+        format!(
+            "cannot use the key {} with the certificate {}: {error}",
+            key.display(),
+            certificate.display()
+        )
+    };
+
+    let der = PrivateKeyDer::from_pem_slice(&pem).map_err(|error| unusable(&error))?;
+    let ders = chain.iter().map(|own| own.der().to_vec().into()).collect();
+    CertifiedKey::from_der(ders, der, &rustls::crypto::ring::default_provider())
+        .map_err(|error| unusable(&error))?;
+
+    let key = PrivateKey::from_pem(&pem).map_err(|error| unusable(&error))?;
+    Ok(ClientCert::new_with_certs(&chain, key))
 }
 
 /// Returns the CA certificates that servers are verified against: the task's, or the host's.

@@ -8,6 +8,8 @@ mod cookies;
 pub mod proxies;
 pub mod url;
 
+pub use client::client_certificate;
+
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
