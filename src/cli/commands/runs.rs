@@ -108,7 +108,7 @@ fn document(run: &Summary, report: Option<&(RunReport, &History)>) -> Json {
         "command": report.command, "kind": report.kind, "cluster": report.cluster, "operator": report.operator,
         "started": report.started, "ended": report.ended, "seconds": report.seconds,
         "from": report.from, "to": report.to, "failure": report.first_failure(), "still_cordoned": nodes,
-        "next": report.next,
+        "next": report.next, "undo": report.undo,
     })
 }
 

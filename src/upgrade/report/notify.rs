@@ -364,9 +364,10 @@ impl Drop for Notifier {
         }
         if let Some(report) = report.as_ref().filter(|_| !end.is_success() || *end == End::Part) {
             text.extend(report.state());
-            text.extend(report.next.iter().map(|step| format!("next: {step}")));
+            text.extend(report.command_lines());
             details["progress"] = json!(report.progress);
             details["next"] = json!(report.next);
+            details["undo"] = json!(report.undo);
         }
         self.notify(Kind::End, &text.join("\n"), details);
         let end = *self.end.get_or_init(|| Instant::now() + PATIENCE);

@@ -21,6 +21,7 @@ pub(super) struct Report {
     pub outcome: Option<RunResult>,
     to: Option<Version>,
     next: Vec<NextStep>,
+    undo: Option<NextStep>,
     pub seconds: f64,
     /// Seconds by host.
     api_outages: BTreeMap<String, f64>,
@@ -56,8 +57,9 @@ impl Report {
         };
 
         let next = self.next.iter().map(|step| format!("  next {step}"));
+        let undo = self.undo.iter().map(|step| format!("  to undo {step}"));
         let log = format!("  log: {}", log.display());
-        [reason].into_iter().chain(next).chain([log]).collect::<Vec<_>>().join("\n")
+        [reason].into_iter().chain(next).chain(undo).chain([log]).collect::<Vec<_>>().join("\n")
     }
 
     /// Describes the longest outages of a Service and of an API server.

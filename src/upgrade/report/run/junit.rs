@@ -35,9 +35,8 @@ impl RunReport {
     /// Returns what a person needs who reads a failure: the cause, the end of the command's output, the state of the
     /// cluster and the next commands.
     fn details(&self, task: &Task) -> String {
-        let next = self.next.iter().map(|step| format!("next: {step}"));
         let lines = std::iter::once(task.message.clone()).chain(task.output.iter().cloned());
-        lines.chain(self.state()).chain(next).collect::<Vec<_>>().join("\n")
+        lines.chain(self.state()).chain(self.command_lines()).collect::<Vec<_>>().join("\n")
     }
 
     /// Returns the failure of a run that ended without a failed task, for example because it was killed.

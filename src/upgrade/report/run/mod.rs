@@ -98,11 +98,11 @@ pub(crate) struct RunReport {
     pub has_changes: bool,
     /// `None` while the run is active.
     pub progress: Option<RunProgress>,
-    /// Commands that make sense now.
+    /// Commands that continue the work.
     pub next: Vec<NextStep>,
-    /// Command that takes back a run that has finished.
+    /// Command that takes the run back.
     #[serde(skip_serializing_if = "Option::is_none")]
-    undo: Option<NextStep>,
+    pub undo: Option<NextStep>,
     /// The user's files that have replaced built-in ones.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     own_files: Vec<String>,
@@ -306,7 +306,7 @@ impl RunReport {
 
         report.progress = report.progress();
         report.next = report.next_steps();
-        report.undo = report.undo_step().filter(|_| run.state == State::Finished);
+        report.undo = report.undo_step();
         report
     }
 

@@ -2,47 +2,61 @@
 
 use super::facts::Remedy;
 use super::{Kind, NextStep, RunReport};
+use crate::events::Status;
 use crate::journal::State;
 use crate::upgrade::lists::few;
 use crate::upgrade::options::{ignoring_checks, quoted};
 
 impl RunReport {
+    /// Returns the commands for a message, each with its label.
+    pub(crate) fn command_lines(&self) -> impl Iterator<Item = String> {
+        let next = self.next.iter().map(|step| format!("next: {step}"));
+        next.chain(self.undo.iter().map(|step| format!("to undo: {step}")))
+    }
+
+    /// Returns the commands that continue the work. People copy them, so none takes the run back.
     pub(super) fn next_steps(&self) -> Vec<NextStep> {
-        let back = self.undo_step().filter(|_| self.result != State::Finished);
-        let forward = match self.result {
+        match self.result {
             State::Finished if self.is_rehearsal() || self.invocation.is_of_operator => Vec::new(),
             State::Finished if !self.left.is_empty() => vec![self.next_part()],
             State::Finished if self.emulation().is_some() => {
                 vec![self.step("upgrade --finish", "ends the emulation, and upgrades the nodes")]
             }
-            State::Finished => Vec::from_iter(
-                self.settings_step()
-                    .or_else(|| self.next_phase())
-                    .or_else(|| self.step_for_joined()),
-            ),
-            State::Running => return Vec::new(),
+            State::Finished => Vec::from_iter(self.next_phase().or_else(|| self.step_for_joined())),
+            State::Running => Vec::new(),
             // The operator continues its runs itself.
             _ if self.invocation.is_of_operator => Vec::new(),
-            _ if self.facts.outdated.is_some() => return vec![self.fresh_start()],
-            _ if self.has_switched_back() => return Vec::from_iter(back),
-            _ if self.has_taken_back() && self.has_reconfigured_others() => {
-                return Vec::from_iter(self.settings_step());
-            }
-            // Nothing is to be continued or restored.
-            _ if !self.has_changes || self.is_restored || self.has_taken_back() => {
-                return Vec::new();
-            }
+            _ if self.facts.outdated.is_some() => vec![self.fresh_start()],
+            // The run has begun to switch back itself.
+            _ if self.has_switched_back() => Vec::from_iter(self.switch_back_step()),
+            _ if self.has_left_nothing() => Vec::new(),
             // A resumed run would continue the upgrade.
-            _ if self.rolled_back.is_some() && self.is_rehearsal() => return Vec::new(),
+            _ if self.rolled_back.is_some() && self.is_rehearsal() => Vec::new(),
             _ if self.rolled_back.is_some() => {
-                return vec![self.step("rollback", "completes the rollback")];
+                vec![self.step("rollback", "completes the rollback")]
             }
-            _ => self.continuations(),
+            _ => [self.continuations(), self.removals()].concat(),
+        }
+    }
+
+    /// Returns whether an unfinished run has nothing to be continued.
+    fn has_left_nothing(&self) -> bool {
+        !self.has_changes || self.is_restored || self.has_taken_back()
+    }
+
+    /// Returns the command for a control plane node that the run has lost. All other commands need that node.
+    fn removals(&self) -> Vec<NextStep> {
+        let planes = &self.facts.coverage.control_planes;
+        let is_lost = |host: &&String| {
+            self.failures().any(|task| task.status == Status::Unreachable && task.host == **host)
         };
-        // An upgrade cannot continue without the API.
-        match self.api_down {
-            Some(_) => back.into_iter().chain(forward).collect(),
-            None => forward.into_iter().chain(back).collect(),
+        match planes.iter().filter(is_lost).collect::<Vec<_>>()[..] {
+            // The other members have to have a quorum.
+            [host] if planes.len() >= 3 => vec![self.step(
+                &format!("etcd remove-member {host}"),
+                "if it is gone for good; then take it out of the inventory, and resume with --changed",
+            )],
+            _ => Vec::new(),
         }
     }
 
@@ -56,7 +70,19 @@ impl RunReport {
 
     /// Returns the command that takes the run back. A rollback of a rehearsal would have the hooks of the original.
     pub(super) fn undo_step(&self) -> Option<NextStep> {
-        self.switch_back_step().or_else(|| self.rollback_step().filter(|_| !self.is_rehearsal()))
+        let back = || {
+            self.switch_back_step()
+                .or_else(|| self.rollback_step().filter(|_| !self.is_rehearsal()))
+        };
+        match self.result {
+            State::Finished => self.settings_step().or_else(back),
+            State::Running => None,
+            _ if self.invocation.is_of_operator => back(),
+            _ if self.facts.outdated.is_some() || self.has_switched_back() => None,
+            _ if self.has_taken_back() && self.has_reconfigured_others() => self.settings_step(),
+            _ if self.has_left_nothing() || self.rolled_back.is_some() => None,
+            _ => back(),
+        }
     }
 
     fn rollback_step(&self) -> Option<NextStep> {

@@ -81,8 +81,8 @@ fn failed_upgrade_names_cause_state_and_next_steps() {
   failed    Drain the node on w1: cannot drain node w1: <b>a</b>
             more
   node      w1, out of service for 55 s, still cordoned
-  next      kup-play resume r1          # continues
-            kup-play rollback -i hosts  # restores 1.33.1
+  to undo   kup-play rollback -i hosts  # restores 1.33.1
+  next      kup-play resume r1  # continues
 Not complete: no component has changed its version; the run has installed packages on w1 and taken w1 out of service
 "
     );
@@ -129,6 +129,24 @@ fn next_steps_follow_the_remedy_of_a_failure() {
         next(json!({"milestone": "failed_checks", "names": ["CreateJob"]}))[1],
         r#"kup-play resume r1 -e '{"kubeadm_ignore_preflight_errors":["CreateJob"]}'"#
     );
+}
+
+#[test]
+fn lost_control_plane_node_can_be_removed_while_the_others_have_a_quorum() {
+    for (planes, lost, is_offered) in [
+        (vec!["cp1", "cp2", "cp3"], "cp2", true),
+        (vec!["cp1", "cp2", "cp3"], "w1", false),
+        (vec!["cp1", "cp2"], "cp2", false),
+    ] {
+        let work = json!({"milestone": "work", "control_planes": planes, "workers": ["w1"]});
+        let mut records = [upgrade(), reached(39, "*", &work)].concat();
+        records.push(task(40, lost, "Upgrade", "unreachable"));
+
+        let summary = report(&records, State::Failed).summary();
+
+        let command = format!("kup-play etcd remove-member {lost} -i hosts");
+        assert_eq!(summary.contains(&command), is_offered, "{summary}");
+    }
 }
 
 #[test]
@@ -424,7 +442,7 @@ fn rollback_restores_version_before_the_last_completed_one() {
     records.push(task(30, "*", "Choose the version", "ok"));
     records.push(task(31, "*", "Check the cluster", "failed"));
     let restores = |records: &[Json]| {
-        let step = report(records, State::Failed).next.pop();
+        let step = report(records, State::Failed).undo;
         step.map(|step| step.to_string())
     };
     let expected =
@@ -633,7 +651,7 @@ fn summary_tells_which_nodes_have_new_settings() {
     let applied = vec![task(3, "cp1", "Apply", "changed")];
     let restored = reached(4, "cp2", &json!({"milestone": "settings_restored"}));
     let summary = |records: &[&[Json]], state| report(&records.concat(), state).summary();
-    let undo = "next      kup-play reconfigure '/my backups/a.yml' -i hosts  # restores the previous settings\n";
+    let undo = "to undo   kup-play reconfigure '/my backups/a.yml' -i hosts  # restores the previous settings\n";
 
     assert!(summary(&[&begun, &applied], State::Finished).ends_with(undo));
 
