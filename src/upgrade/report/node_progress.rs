@@ -8,6 +8,9 @@ use crate::events::{Event, Status};
 use crate::report::{Position, Reporter};
 use kup_host::module_utils::{Milestone, PlannedStep};
 
+/// Seconds beyond its expected time after which the end of a step cannot be estimated.
+const OVERDUE: u64 = 300;
+
 /// Clones share one state. One of them gets the events, before the reporters that show it.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeProgress(Arc<Mutex<State>>);
@@ -134,15 +137,19 @@ impl State {
         let is_open = |step: &&PlannedStep| !step.nodes.iter().all(|node| self.done.contains(node));
         let open: Vec<_> =
             self.steps.iter().filter(is_open).map(|step| self.seconds(step)).collect();
-        Some(match open.first() {
-            None => text,
-            Some(current) => {
-                let passed = self.step_started.map_or(0, |start| start.elapsed().as_secs());
-                let minutes = (open.iter().sum::<u64>() - passed.min(*current)).div_ceil(60).max(1);
-                format!("{text}; about {minutes} min left")
-            }
-        })
+        let passed = self.step_started.map_or(0, |start| start.elapsed().as_secs());
+        Some(text + &estimate(&open, passed).unwrap_or_default())
     }
+}
+
+/// Describes the rest of the time, from the seconds of the open steps and those that the first one has taken so far.
+fn estimate(open: &[u64], passed: u64) -> Option<String> {
+    let current = *open.first()?;
+    if passed > current + OVERDUE {
+        return Some("; slower than planned".to_owned());
+    }
+    let minutes = (open.iter().sum::<u64>() - passed.min(current)).div_ceil(60).max(1);
+    Some(format!("; about {minutes} min left"))
 }
 
 #[cfg(test)]
@@ -218,6 +225,12 @@ mod tests {
         }
 
         assert_eq!(state.position().as_deref(), Some("2 of 4 nodes done; about 10 min left"));
+    }
+
+    #[test]
+    fn overdue_step_has_no_estimate() {
+        assert_eq!(estimate(&[180, 60], 200).as_deref(), Some("; about 1 min left"));
+        assert_eq!(estimate(&[180, 60], 1800).as_deref(), Some("; slower than planned"));
     }
 
     #[test]

@@ -135,6 +135,7 @@ impl RunReport {
             node.to.as_deref() == Some(to)
                 && !node.is_still_cordoned
                 && !self.has_departed(&node.name)
+                && result.is_none_or(|result| !result.left.contains(&node.name))
         };
         let (done, planned) = (self.nodes.iter().filter(is_done).count(), self.facts.planned.len());
         let finished =

@@ -186,7 +186,8 @@ impl Services {
         }
         if services.is_empty() && !self.is_etcd_restored {
             let other = if self.already_down.is_empty() { "" } else { " other" };
-            lines.push(format!("no{other} Service was without a ready pod"));
+            let when = if self.unknown.is_empty() { "" } else { " while the run watched" };
+            lines.push(format!("no{other} Service was without a ready pod{when}"));
         } else if !shorter.is_empty() {
             // Clients notice a fail-over for longer than the API shows it, so short outages are named too.
             lines.push(format!(
