@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::{Call, Cluster, Hosts, Kind, Moment};
+use crate::cluster::{Call, Cluster, Hosts, Kind, Mode, Moment};
 use crate::support::released::LAST_RELEASE;
 use crate::support::test::{Test, UNREACHABLE};
 use crate::support::versions::{new, number, old};
@@ -101,6 +101,19 @@ fn interrupted_restore_is_detected_and_completed() {
     hosts.fail(Call { turn: 2, ..Call::first("cp2", "etcd_snapshot") });
     rollback.args("-e rollback_case=C -e rollback_may_restore=true").code(2).run();
     assert_eq!(MEMBERS.map(|name| hosts.host(name).member.restored.is_some()), [true, false, true]);
+
+    // A colleague has no journal, and no API.
+    let proxy = cluster.proxy(Mode::Disconnect);
+    let colleague = hosts.user(&cluster).through(&proxy);
+    for command in ["status", "etcd status"] {
+        let output = colleague.args(command).start().end();
+        output.assert_message(
+            "a restore of etcd was interrupted, and has stopped the control plane of cp1, cp2",
+        );
+        output.assert_message("kup-play etcd restore FILE");
+        output.assert_no_message("is not a member");
+    }
+    colleague.args("rollback --check --yes").run().assert_message("case C");
 
     // An API server that runs again can have taken writes.
     hosts.change("cp3", |host| host.member.stopped.retain(|name| name != "kube-apiserver"));

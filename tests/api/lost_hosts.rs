@@ -42,6 +42,20 @@ fn resume_completes_upgrade_after_a_loss_in_each_phase() {
 }
 
 #[test]
+fn each_command_names_the_removal_of_a_dead_control_plane_node() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "cp2", "cp3"]);
+    let user = hosts.user(&cluster);
+    let removal = "kup-play etcd remove-member cp2";
+    hosts.cut_at("cp2", "kubeadm");
+
+    user.upgrade().code(4).run().assert_message(removal);
+
+    user.arg("status").run().assert_message(removal);
+    user.args("rollback --check").code(4).run().assert_message(removal);
+    user.args("resume --yes -e guard_timeout=0").start().end().assert_message(removal);
+}
+
+#[test]
 fn second_run_completes_upgrade_after_a_drained_node_was_lost() {
     let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2"]);
     let user = hosts.user(&cluster).with_hooks().file("password", "fish\n");

@@ -25,6 +25,23 @@ pub(crate) enum Fault {
 #[derive(Debug, Default)]
 pub(crate) struct Diagnosis(pub Vec<(String, Option<Fault>)>);
 
+/// Returns the advice for a control plane node that does not answer, while the others have a quorum.
+pub(crate) fn start_or_remove(host: &str, options: &str) -> String {
+    format!("start {host}, or if it is gone for good: kup-play etcd remove-member {host}{options}")
+}
+
+/// Returns that advice if exactly one of three or more control plane nodes does not answer.
+pub(crate) fn advice_for_lost_node(
+    context: &Context,
+    is_lost: impl Fn(&str) -> bool,
+) -> Option<String> {
+    let planes = super::control_plane_names(context);
+    match planes.iter().filter(|host| is_lost(host)).collect::<Vec<_>>()[..] {
+        [host] if planes.len() >= 3 => Some(start_or_remove(host, &context.repeated_options())),
+        _ => None,
+    }
+}
+
 impl Display for Fault {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -13,6 +13,7 @@ pub(crate) mod diagnosis;
 mod extension;
 mod helm_info;
 pub(crate) mod hosts;
+pub(crate) mod interrupted_restore;
 pub(crate) mod k8s;
 pub(crate) mod lock;
 mod lock_cluster;

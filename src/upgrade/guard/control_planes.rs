@@ -5,8 +5,8 @@ use crate::actions::{Context, Error, hinted};
 use crate::kubernetes::pod;
 use crate::kubernetes::pod::PodDetail;
 use crate::kubernetes::{Api, emulation};
-use crate::upgrade::cluster::ClusterContext;
 use crate::upgrade::cluster::api_servers::{self, Answer};
+use crate::upgrade::cluster::{ClusterContext, diagnosis};
 use crate::upgrade::precheck;
 use kup_host::version::Version;
 use kup_node::etcd_status::Etcd;
@@ -17,6 +17,12 @@ use kup_node::image::Image;
 pub(super) async fn etcd(context: &Context, plane: &str) -> Result<Option<Etcd>, String> {
     match context.call(plane, EtcdStatus::call()).await {
         Ok(status) => Ok(status.etcd),
+        Err(Error::Unreachable(why))
+            if let Some(advice) =
+                diagnosis::advice_for_lost_node(context, |host| host == plane) =>
+        {
+            Err(format!("cannot reach {plane}: {}; {advice}", why.lines().next().unwrap_or(&why)))
+        }
         Err(error) => Err(format!("cannot query etcd on {plane}: {}", error.message())),
     }
 }

@@ -21,6 +21,7 @@ use crate::actions::{
 use crate::events::EXPLANATION;
 use crate::kubernetes::cluster::Cluster;
 use crate::kubernetes::{Api, ApiError, discovery, node};
+use crate::upgrade::cluster::diagnosis;
 use crate::upgrade::cluster::{self, ClusterContext, Roles};
 use crate::upgrade::plan::{apiservers, cluster_configuration, system_pods};
 use crate::upgrade::precheck::{Ignore, few};
@@ -168,6 +169,16 @@ impl Action for RollbackPlan {
         match plan {
             Ok(plan) => outcome(plan, &world, left),
             Err(problems) => {
+                let is_lost = |host: &str| {
+                    context.clusters().silent_hosts.contains(host)
+                        && !left.iter().any(|gone| gone == host)
+                };
+                if let Some(advice) = diagnosis::advice_for_lost_node(context, is_lost) {
+                    let problems = problems.join("; ");
+                    return Err(Error::Unreachable(format!(
+                        "cannot roll back: {problems}\nhint: {advice}"
+                    )));
+                }
                 let explanation = format!("cannot roll back:\n  {}", problems.join("\n  "));
                 if !self.tolerant.0 {
                     let failure =
@@ -268,8 +279,9 @@ impl RollbackPlan {
         names: Vec<String>,
     ) -> BTreeMap<String, Result<Host, String>> {
         let asked = names.into_iter().map(|name| async move {
-            let host = self.host(context, &name).await.map_err(Error::message);
-            (name, host)
+            let host = self.host(context, &name).await;
+            context.clusters().silent_hosts.record(&name, &host);
+            (name, host.map_err(Error::message))
         });
         on_hosts(asked.collect()).await.into_iter().collect()
     }

@@ -7,7 +7,8 @@ use indexmap::IndexMap;
 use super::Status;
 use super::table::table;
 use crate::actions::{Context, Error, Failure};
-use crate::upgrade::cluster::diagnosis::{Diagnosis, Fault};
+use crate::upgrade::cluster::diagnosis::{self, Diagnosis, Fault};
+use crate::upgrade::cluster::interrupted_restore::InterruptedRestore;
 use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::precheck::Split;
 use kup_node::etcd_status::{Alarm, Etcd, EtcdStatus, Member, Status as Answer};
@@ -21,6 +22,7 @@ pub(super) struct Hosts {
     pub all: Answers,
     /// Faults of the hosts whose member does not answer.
     pub diagnosis: Diagnosis,
+    pub restore: Option<InterruptedRestore>,
     /// Options for suggested commands.
     pub options: String,
 }
@@ -45,6 +47,10 @@ impl Hosts {
             hosts.all.iter().filter(|(_, answer)| answer.as_ref().ok().and_then(view).is_none());
         hosts.diagnosis =
             Diagnosis::new(context, silent.map(|(host, _)| host.clone()).collect()).await;
+        if hosts.views().next().is_none() {
+            let answering = hosts.answers().map(|(host, _)| host.to_owned()).collect();
+            hosts.restore = InterruptedRestore::find(context, answering).await;
+        }
         hosts
     }
 
@@ -111,7 +117,8 @@ impl Hosts {
         let of_hosts = self.all.iter().filter_map(|(host, answer)| {
             Some(format!("{host} {}", self.problem(host, answer, &etcd)?))
         });
-        let problems: Vec<_> = alarms.chain(of_hosts).collect();
+        let restore = self.restore.iter().map(ToString::to_string);
+        let problems: Vec<_> = restore.chain(alarms).chain(of_hosts).collect();
         let is_healthy = problems.is_empty()
             && etcd.members.iter().all(|member| member.healthy && !member.learner);
 
@@ -163,6 +170,9 @@ impl Hosts {
                 let cause = Failure::from_message(why).msg;
                 Some(format!("has no answer from etcd: {}", cause.lines().last().unwrap_or(why)))
             }
+            (Some(_), None) if etcd.members.is_empty() => {
+                Some("does not run its member".to_owned())
+            }
             (Some(own), _) if !etcd.members.iter().any(|member| own.is(member)) => {
                 Some("is not a member".to_owned())
             }
@@ -174,6 +184,9 @@ impl Hosts {
     /// Returns the commands that repair what is not healthy.
     fn hints(&self, etcd: &Etcd) -> Vec<String> {
         let options = &self.options;
+        if let Some(hint) = self.hint_for_restore() {
+            return vec![hint];
+        }
         if self.is_external()
             || self.is_unknown() && self.diagnosis.0.iter().all(|(_, fault)| fault.is_none())
         {
@@ -195,6 +208,11 @@ impl Hosts {
         hints
     }
 
+    fn hint_for_restore(&self) -> Option<String> {
+        let (command, effect) = self.restore.as_ref()?.next(&self.options);
+        Some(format!("hint: {command}  # {effect}"))
+    }
+
     /// Returns the hint for a member that does not work.
     pub(super) fn repair_of(&self, member: &Member) -> String {
         let (name, options) = (&member.name, &self.options);
@@ -206,9 +224,7 @@ impl Hosts {
             Some(host) => format!(
                 "hint: give {host} a new member: kup-play etcd replace-member {host}{options}"
             ),
-            None => format!(
-                "hint: start {name}, or if it is gone for good: kup-play etcd remove-member {name}{options}"
-            ),
+            None => format!("hint: {}", diagnosis::start_or_remove(name, options)),
         }
     }
 
@@ -219,6 +235,7 @@ impl Hosts {
             hint +=
                 &format!("\nhint: to restore only a snapshot: kup-play etcd restore FILE{options}");
         }
+        let hint = self.hint_for_restore().unwrap_or(hint);
         format!("{reason}\n{}\n{hint}", status.lines.join("\n"))
     }
 

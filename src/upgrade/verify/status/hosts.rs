@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ClusterStatus;
 use crate::actions::Context;
-use crate::upgrade::cluster::{self, ClusterContext};
+use crate::upgrade::cluster::{self, ClusterContext, diagnosis};
 use kup_host::module_utils::args::Text;
 use kup_host::module_utils::packages::fetched;
 use kup_host::version::Version;
@@ -29,6 +29,9 @@ pub(super) struct Hosts {
     pub saved: Option<Version>,
     /// Hosts with a later version that lack this state.
     pub without_state: Vec<String>,
+    /// Advice for a control plane node that does not answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lost_node: Option<String>,
 }
 
 impl Hosts {
@@ -38,6 +41,9 @@ impl Hosts {
         }
         let mut hosts = Self::default();
         let installed = hosts.read_states(context, &task.folder).await;
+        hosts.lost_node = diagnosis::advice_for_lost_node(context, |host| {
+            context.clusters().silent_hosts.contains(host)
+        });
 
         let mut planes = cluster::control_plane_names(context);
         planes.retain(|host| hosts.kubelets.contains_key(host));
@@ -84,6 +90,7 @@ impl Hosts {
             .call_all(names.map(|host| (host, HostState::list(Some(folder)))).collect())
             .await
         {
+            context.clusters().silent_hosts.record(&host, &answer);
             match answer.map(|listed| listed.versions) {
                 Ok(versions) => {
                     let parse = |text: &Option<String>| text.as_deref().and_then(Version::parse);

@@ -21,6 +21,7 @@ use crate::kubernetes::lease::{Heartbeat, Observer};
 use crate::kubernetes::pod;
 use crate::kubernetes::run_record::{self, LastRuns, RunRecord};
 use crate::kubernetes::{Api, ApiError, Node, emulation, node};
+use crate::upgrade::cluster::interrupted_restore::InterruptedRestore;
 use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::plan::{component_versions, system_pods};
 use hosts::Hosts;
@@ -62,6 +63,9 @@ pub(crate) struct Status {
     support: Option<Support>,
     /// Reason why the API has not answered.
     pub api_error: Option<String>,
+    /// The restore of etcd that has stopped the control plane, if the API has not answered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    restore: Option<String>,
     /// The run that holds the lock.
     run: Option<Run>,
     last_run: Option<RunRecord>,
@@ -131,15 +135,29 @@ impl Action for ClusterStatus {
         };
         let (status, hosts) = tokio::join!(of_api, Hosts::read(context, &self));
 
-        let status = status.unwrap_or_else(|error| Status {
-            api_error: Some(error.message()),
-            ..Status::default()
-        });
+        let status = match status {
+            Ok(status) => status,
+            Err(error) => Status::without_api(context, error.message(), hosts.as_ref()).await,
+        };
         Ok(Outcome::from_output(&Status { wave: self.wave.map(|wave| wave.0), hosts, ..status }))
     }
 }
 
 impl Status {
+    async fn without_api(context: &Context, reason: String, hosts: Option<&Hosts>) -> Self {
+        let mut planes = cluster::control_plane_names(context);
+        planes.retain(|plane| hosts.is_some_and(|hosts| hosts.kubelets.contains_key(plane)));
+        let restore = InterruptedRestore::find(context, planes).await;
+
+        let next = restore.as_ref().map(|restore| restore.next(&context.repeated_options()));
+        Self {
+            api_error: Some(reason),
+            restore: restore.map(|restore| restore.to_string()),
+            next: next.map(|(command, effect)| next::Next { command, effect, run: None }),
+            ..Self::default()
+        }
+    }
+
     pub(super) async fn read(
         context: &Context,
         api: &Api,

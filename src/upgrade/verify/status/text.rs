@@ -16,6 +16,7 @@ type Lines = Vec<(&'static str, String)>;
 impl Status {
     pub(crate) fn text(&self) -> String {
         let mut lines = vec![("version", self.version_line())];
+        lines.extend(self.restore.clone().map(|restore| ("stopped", restore)));
         lines.extend(self.run_lines());
 
         let nodes = &self.nodes;
@@ -124,6 +125,7 @@ impl Status {
 impl Hosts {
     fn lines(&self) -> Lines {
         let mut lines = grouped("unknown", self.unknown.clone());
+        lines.extend(self.lost_node.clone().map(|advice| ("first", advice)));
         if self.kubelets.is_empty() {
             return lines;
         }

@@ -73,5 +73,6 @@ pub(super) fn etcd_status(name: &str, hosts: &BTreeMap<String, Host>) -> Status 
         image: host.member.image.as_deref().unwrap_or(ETCD_IMAGE).to_owned(),
         ..LocalMember::default()
     };
-    Status { etcd: Some(etcd), member: Some(member), ..Status::default() }
+    let etcd = Some(etcd).filter(|_| !host.member.stopped.contains("etcd"));
+    Status { etcd, member: Some(member), ..Status::default() }
 }
