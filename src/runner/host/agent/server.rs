@@ -22,8 +22,13 @@ use super::scratch::{Dirs, Scratch, private_file};
 use super::{system_log, task};
 use crate::debug_log;
 use crate::limits::MAX_DATA;
-use crate::module_utils::{Failure, Outcome, Progress, Reply, tasks};
+use crate::module_utils::{Failure, Outcome, Progress, Reply, mounts, tasks};
 use crate::modules::Modules;
+
+/// Time limit of a probe. It is longer than the limits of the commands that a probe runs.
+const PROBE_SECONDS: u64 = 180;
+/// Time after which a request counts as slow.
+const SLOW: Duration = Duration::from_secs(20);
 
 /// Serves requests on the process's standard streams and returns the exit code.
 pub(super) fn serve_stdio(base: Option<&Path>, modules: Modules) -> i32 {
@@ -70,6 +75,7 @@ fn serve(
         return 1;
     }
     watch_for_silence(Arc::clone(&agent), scratch.path().to_owned());
+    watch_for_hanging_mounts(Arc::clone(&agent));
     let ended = Inbox::new(&agent).read(&mut input);
     tasks::stop_all();
     match ended {
@@ -315,9 +321,7 @@ impl Incoming {
     fn run(self, agent: &Arc<Agent>) {
         let Self { request, dir, .. } = self;
         let id = request.id;
-        let finished = request.timeout.map(|seconds| {
-            limit(Arc::clone(agent), id, seconds, Failure::timed_out(&request.module, seconds))
-        });
+        let finished = time_limit(agent, &request);
         let result = match dir.map_or_else(|| agent.dirs.take(), Ok) {
             Ok(dir) => {
                 let sequence = request.sequence.map(|sequence| sequence.id);
@@ -419,9 +423,31 @@ fn stream(agent: &Agent, download: &Download) -> io::Result<u64> {
     }
 }
 
+/// Arms the time limit of a request: that of its task, or else that of a probe.
+fn time_limit(agent: &Arc<Agent>, request: &Request) -> Option<Sender<()>> {
+    let (agent, id) = (Arc::clone(agent), request.id);
+    if let Some(seconds) = request.timeout {
+        let late = Failure::timed_out(&request.module, seconds);
+        return Some(limit(agent, id, seconds, || late));
+    }
+
+    let probe = agent.modules.find(&request.module)?.declaration;
+    let late = move || {
+        let cause =
+            mounts::describe_hanging().map(|cause| format!(": {cause}")).unwrap_or_default();
+        Failure::new(format!("{} has no answer after {PROBE_SECONDS} seconds{cause}", probe.name))
+    };
+    probe.is_probe.then(|| limit(agent, id, PROBE_SECONDS, late))
+}
+
 /// Responds to a request when its time limit expires, and terminates its processes. Dropping the
 /// returned sender disarms the limit.
-fn limit(agent: Arc<Agent>, id: u64, seconds: u64, late: Failure) -> Sender<()> {
+fn limit(
+    agent: Arc<Agent>,
+    id: u64,
+    seconds: u64,
+    late: impl FnOnce() -> Failure + Send + 'static,
+) -> Sender<()> {
     let (finished, wait): (Sender<()>, Receiver<()>) = channel();
     // If no thread can be started, the task has no limit.
     let _ = thread::Builder::new().spawn(move || {
@@ -430,10 +456,31 @@ fn limit(agent: Arc<Agent>, id: u64, seconds: u64, late: Failure) -> Sender<()> 
         // Claimed first, or the task could respond with the end of its terminated command.
         if is_late && agent.claim(id) {
             tasks::stop_task(id);
-            agent.respond(id, Some(Err(late)));
+            agent.respond(id, Some(Err(late())));
         }
     });
     finished
+}
+
+/// Tells each slow request once about the mounts that do not answer. Package managers and users' commands can wait for those too.
+fn watch_for_hanging_mounts(agent: Arc<Agent>) {
+    thread::spawn(move || {
+        let mut told = HashSet::new();
+        loop {
+            let earlier = lock(&agent.active).clone();
+            thread::sleep(SLOW);
+            let slow = &(&earlier & &*lock(&agent.active)) - &told;
+            let Some(cause) = (!slow.is_empty()).then(mounts::describe_hanging).flatten() else {
+                continue;
+            };
+
+            for id in slow {
+                progress(Arc::clone(&agent), id)
+                    .report(&format!("{cause}, which can block this task"));
+                told.insert(id);
+            }
+        }
+    });
 }
 
 /// Exits the agent if the controller falls silent without closing the connection, which happens

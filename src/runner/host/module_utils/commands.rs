@@ -58,6 +58,16 @@ pub fn run<A: AsRef<OsStr>>(
     command(context, name)?.args(arguments).run()
 }
 
+/// Runs a host program that only reads, with a time limit. Returns its stdout, unless it is missing or fails.
+pub fn query<A: AsRef<OsStr>>(
+    context: &Context,
+    name: &str,
+    arguments: impl IntoIterator<Item = A>,
+) -> Option<String> {
+    let output = command(context, name).ok()?.args(arguments).with_query_timeout().run().ok()?;
+    output.success().then_some(output.stdout)
+}
+
 /// Runs a host program like [`run`] and returns its stdout. If it fails, its stderr is the message, as in Ansible.
 pub fn must<A: AsRef<OsStr>>(
     context: &Context,

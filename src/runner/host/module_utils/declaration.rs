@@ -213,6 +213,8 @@ pub struct Declaration {
     pub is_internal: bool,
     /// The module is one step of a built-in playbook, and of little use elsewhere.
     pub is_step: bool,
+    /// The module only asks the host, and waits for no package manager, so the agent limits its time.
+    pub is_probe: bool,
 }
 
 impl Declaration {
@@ -238,6 +240,7 @@ impl Declaration {
             quirks: Quirks::NONE,
             is_internal: false,
             is_step: false,
+            is_probe: false,
         }
     }
 
@@ -278,6 +281,10 @@ impl Declaration {
 
     pub const fn step(self) -> Self {
         Self { is_step: true, ..self }
+    }
+
+    pub const fn probe(self) -> Self {
+        Self { is_probe: true, ..self }
     }
 
     pub const fn internal(self) -> Self {

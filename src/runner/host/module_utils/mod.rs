@@ -25,6 +25,7 @@ pub mod memo;
 pub mod milestone;
 pub mod mode;
 pub mod module;
+pub mod mounts;
 pub mod openpgp;
 pub mod os_release;
 pub mod packages;

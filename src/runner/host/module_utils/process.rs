@@ -26,6 +26,9 @@ use crate::{deadline, debug_log};
 /// Time to wait for output of background processes after the command has exited.
 const AFTER_EXIT: Duration = Duration::from_millis(100);
 
+/// Time limit of a command that only asks the host something. It is long enough for an overloaded host.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(60);
+
 /// Standard input of a command.
 pub type Input = Box<dyn io::BufRead + Send>;
 
@@ -35,6 +38,8 @@ pub struct Process {
     program: OsString,
     arguments: Vec<OsString>,
     environment: BTreeMap<String, String>,
+    /// Names of the agent's variables that it does not inherit.
+    withheld: Vec<OsString>,
     cwd: Option<PathBuf>,
     stdin: Option<Vec<u8>>,
     timeout: Option<Duration>,
@@ -64,6 +69,7 @@ impl Process {
             program: program.as_ref().to_owned(),
             arguments: Vec::new(),
             environment: BTreeMap::new(),
+            withheld: Vec::new(),
             cwd: None,
             stdin: None,
             timeout: None,
@@ -95,6 +101,18 @@ impl Process {
     pub fn in_context(mut self, context: &Context) -> Self {
         self.environment.extend(context.environment.clone());
         self
+    }
+
+    /// Keeps it from inheriting the variables of some names. Those that are set for it still apply.
+    pub fn without_inherited(mut self, is_withheld: impl Fn(&str) -> bool) -> Self {
+        let names = std::env::vars_os().map(|(name, _)| name);
+        self.withheld.extend(names.filter(|name| is_withheld(&name.to_string_lossy())));
+        self
+    }
+
+    /// Sets the time limit of a command that only asks the host something.
+    pub fn with_query_timeout(self) -> Self {
+        self.timeout(QUERY_TIMEOUT)
     }
 
     pub fn cwd(mut self, dir: impl Into<PathBuf>) -> Self {
@@ -176,6 +194,9 @@ impl Process {
         let elsewhere = self.found_elsewhere();
         let program = elsewhere.as_ref().map_or(&*self.program, |(program, _)| program.as_os_str());
         let mut command = Command::new(program);
+        for name in &self.withheld {
+            command.env_remove(name);
+        }
         command.args(&self.arguments).envs(&self.environment).process_group(0);
         if let Some((_, path)) = &elsewhere {
             // It may start others of the same directory.
@@ -403,6 +424,14 @@ mod tests {
             .run()
             .unwrap();
         assert_eq!(output.stdout, "typed\nhello\n/usr\n");
+    }
+
+    #[test]
+    fn withheld_variable_has_only_the_value_that_is_set() {
+        let process = Process::new("/usr/bin/env").without_inherited(|_| true);
+
+        assert_eq!(process.run().unwrap().stdout, "");
+        assert_eq!(process.env("PATH", "own").run().unwrap().stdout, "PATH=own\n");
     }
 
     #[test]

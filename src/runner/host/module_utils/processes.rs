@@ -1,6 +1,7 @@
 //! Lists the processes of the host, including those in containers.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::fs;
 use std::time::{Duration, SystemTime};
 
@@ -75,6 +76,26 @@ pub fn outside_of_containers(name: &str) -> impl Iterator<Item = u32> {
     let namespace = |process: &str| fs::read_link(format!("/proc/{process}/ns/pid")).ok();
     let own = namespace("self");
     by_program(name).into_iter().filter(move |id| namespace(&id.to_string()) == own)
+}
+
+/// Returns the arguments of a process, without its program.
+pub fn arguments(process: u32) -> Vec<String> {
+    words(process, "cmdline").into_iter().skip(1).collect()
+}
+
+/// Returns the variables with which a process has started.
+pub fn environment(process: u32) -> BTreeMap<String, String> {
+    let pairs = words(process, "environ").into_iter().filter_map(|word| {
+        let (name, value) = word.split_once('=')?;
+        Some((name.to_owned(), value.to_owned()))
+    });
+    pairs.collect()
+}
+
+/// Returns the strings in a file of a process; none if it has exited.
+fn words(process: u32, file: &str) -> Vec<String> {
+    let bytes = fs::read(format!("/proc/{process}/{file}")).unwrap_or_default();
+    String::from_utf8_lossy(&bytes).split_terminator('\0').map(str::to_owned).collect()
 }
 
 /// Returns the time at which a process has started.

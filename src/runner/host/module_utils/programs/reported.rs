@@ -36,7 +36,7 @@ fn ask(context: &Context, name: &str, path: &Path) -> Option<Version> {
         "kubelet" => &["--version"],
         _ => &["version", "--client", "-o", "json"],
     };
-    let asked = Process::new(path).args(words).in_context(context).run();
+    let asked = Process::new(path).args(words).in_context(context).with_query_timeout().run();
     let output = asked.ok().filter(Output::success)?.stdout;
     match serde_json::from_str::<Json>(&output) {
         Ok(json) => json.pointer("/clientVersion/gitVersion")?.as_str().and_then(Version::parse),

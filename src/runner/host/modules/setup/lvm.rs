@@ -1,22 +1,24 @@
 //! `lvm`: volume groups, logical and physical volumes.
 
 use std::path::Path;
+use std::time::Duration;
 
 use serde_json::{Map, Value as Json, json};
 
 use super::text;
 use crate::module_utils::process::Process;
-use crate::module_utils::{Context, commands};
+use crate::module_utils::{Context, commands, warnings};
 
 const OPTIONS: [&str; 7] =
     ["--noheadings", "--nosuffix", "--units", "g", "--separator", ",", "--options"];
 
 /// Adds `lvm`, which is `N/A` without LVM's programs and for users other than root.
-pub(super) fn gather(facts: &mut Map<String, Json>, context: &Context) {
+pub(super) fn gather(facts: &mut Map<String, Json>, context: &Context, timeout: Duration) {
     if commands::find(context, "vgs").is_none() || !rustix::process::getuid().is_root() {
         facts.insert("lvm".to_owned(), json!("N/A"));
         return;
     }
+    let lines = |program, fields| lines(program, fields, timeout);
     let (vgs, lvs, pvs) = std::thread::scope(|scope| {
         let vgs = scope
             .spawn(|| volume_groups(&lines("vgs", "vg_name,pv_count,lv_count,vg_size,vg_free")));
@@ -28,8 +30,11 @@ pub(super) fn gather(facts: &mut Map<String, Json>, context: &Context) {
 }
 
 /// Returns the fields of each line that a program of LVM prints.
-fn lines(program: &str, fields: &str) -> Vec<Vec<String>> {
-    let output = Process::new(program).args(OPTIONS).arg(fields).run();
+fn lines(program: &str, fields: &str, timeout: Duration) -> Vec<Vec<String>> {
+    let output = Process::new(program).args(OPTIONS).arg(fields).timeout(timeout).run();
+    if output.as_ref().is_ok_and(|output| output.timed_out) {
+        warnings::add(format!("{program} has not answered within gather_timeout"));
+    }
     let text = output.map(|output| output.stdout).unwrap_or_default();
     let fields = |line: &str| line.trim().split(',').map(str::to_owned).collect();
     text.lines().filter(|line| !line.trim().is_empty()).map(fields).collect()

@@ -28,6 +28,7 @@ use serde_json::{Map, Value as Json};
 use crate::module_utils::args::{Number, TextList};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Quirks, Repeat, glob,
+    mounts,
 };
 use subset::Subset;
 
@@ -56,9 +57,8 @@ pub struct Setup {
     /// Shell-style patterns of fact names to return. Default: all.
     #[serde(default)]
     filter: TextList,
-    // Accepted for compatibility: facts are collected quickly.
-    #[serde(default, rename = "gather_timeout")]
-    _gather_timeout: Option<Number>,
+    /// Seconds for which a mount or LVM may not answer. Their facts are then left out. Default: `10`.
+    gather_timeout: Option<Number>,
     /// Directory with local facts (`*.fact`). Default: `/etc/ansible/facts.d`.
     #[serde(default = "facts_d")]
     fact_path: String,
@@ -76,6 +76,8 @@ impl Module for Setup {
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let subset = Subset::parse(&self.gather_subset.0)?;
         let minimum = subset.wants_minimum();
+        let timeout = self.gather_timeout.filter(|seconds| seconds.0 > 0);
+        let timeout = timeout.map_or(mounts::TIMEOUT, Number::seconds);
         let mut facts = Map::new();
         std::thread::scope(|scope| {
             // These wait for other programs in parallel.
@@ -96,9 +98,9 @@ impl Module for Setup {
             let of_virtual = subset.wants("virtual").then(|| gathered(virtualization::gather));
             let hardware = subset.wants("hardware").then(|| {
                 gathered(|facts| {
-                    resources::gather(facts);
+                    resources::gather(facts, timeout);
                     machine::gather(facts);
-                    lvm::gather(facts, context);
+                    lvm::gather(facts, context, timeout);
                 })
             });
             facts.extend(take(python));

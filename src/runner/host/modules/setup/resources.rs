@@ -1,12 +1,17 @@
 //! Hardware facts: processors, memory, mounts and uptime.
 
 use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde_json::{Map, Value as Json, json};
 
 use super::text;
+use crate::module_utils::mounts::{self, Usage};
+use crate::module_utils::warnings;
 
-pub(super) fn gather(facts: &mut Map<String, Json>) {
+/// `timeout` is the time for the answer of a mount.
+pub(super) fn gather(facts: &mut Map<String, Json>, timeout: Duration) {
     let mut add = |name: &str, value: Json| facts.insert(name.to_owned(), value);
     let cpuinfo = text("/proc/cpuinfo");
     let values = |key: &str| -> Vec<&str> {
@@ -59,33 +64,43 @@ pub(super) fn gather(facts: &mut Map<String, Json>) {
     let uptime = text("/proc/uptime");
     let seconds = uptime.split(['.', ' ']).next().and_then(|s| s.parse::<u64>().ok());
     add("uptime_seconds", json!(seconds.unwrap_or(0)));
-    add("mounts", mounts(&text("/proc/self/mounts")));
+    add("mounts", describe_mounts(&text("/proc/self/mounts"), timeout));
 }
 
-/// Returns the mounts of block devices with their sizes.
-fn mounts(table: &str) -> Json {
-    table
-        .lines()
-        .filter_map(|line| {
-            let fields: Vec<_> = line.split(' ').collect();
-            let [device, mount, fstype, options, dump, passno, ..] = fields.as_slice() else {
-                return None;
-            };
-            let real = device.starts_with('/') || device.contains(":/");
-            real.then(|| {
-                let mut entry = entry(device, &mount.replace("\\040", " "), fstype, options);
-                entry["dump"] = json!(dump.parse::<u8>().unwrap_or(0));
-                entry["passno"] = json!(passno.parse::<u8>().unwrap_or(0));
-                entry
-            })
-        })
-        .collect()
+/// Returns the mounts of block devices and of servers, with their sizes.
+fn describe_mounts(table: &str, timeout: Duration) -> Json {
+    let (paths, mut entries): (Vec<_>, Vec<_>) = table.lines().filter_map(entry).unzip();
+
+    for ((path, entry), usage) in paths.iter().zip(&mut entries).zip(mounts::usage(&paths, timeout))
+    {
+        add_usage(entry, path, &usage);
+    }
+    entries.into()
 }
 
-fn entry(device: &str, mount: &str, fstype: &str, options: &str) -> Json {
-    let mut entry = json!({"device": device, "mount": mount, "fstype": fstype, "options": options});
-    entry["uuid"] = json!(device_uuid(device).unwrap_or_else(|| "N/A".to_owned()));
-    if let Ok(stat) = rustix::fs::statvfs(mount) {
+fn entry(line: &str) -> Option<(PathBuf, Json)> {
+    let fields: Vec<_> = line.split(' ').collect();
+    let [device, mount, fstype, options, dump, passno, ..] = fields.as_slice() else {
+        return None;
+    };
+    if !device.starts_with('/') && !device.contains(":/") {
+        return None;
+    }
+
+    let mount = mount.replace("\\040", " ");
+    let entry = json!({
+        "device": device, "mount": mount, "fstype": fstype, "options": options,
+        "uuid": device_uuid(device).unwrap_or_else(|| "N/A".to_owned()),
+        "dump": dump.parse::<u8>().unwrap_or(0), "passno": passno.parse::<u8>().unwrap_or(0),
+    });
+    Some((mount.into(), entry))
+}
+
+fn add_usage(entry: &mut Json, mount: &Path, usage: &Usage) {
+    if let Usage::Hanging = usage {
+        warnings::add(format!("Timeout exceeded when getting mount info for {}", mount.display()));
+        entry["note"] = json!("Could not get extra information due to timeout");
+    } else if let Usage::Known(stat) = usage {
         entry["size_total"] = json!(stat.f_blocks * stat.f_frsize);
         entry["size_available"] = json!(stat.f_bavail * stat.f_frsize);
         entry["block_size"] = json!(stat.f_bsize);
@@ -96,7 +111,6 @@ fn entry(device: &str, mount: &str, fstype: &str, options: &str) -> Json {
         entry["inode_total"] = json!(stat.f_files);
         entry["inode_available"] = json!(stat.f_favail);
     }
-    entry
 }
 
 /// Returns the UUID of a device from udev's links.
@@ -115,7 +129,8 @@ mod tests {
 
     #[test]
     fn mounts_of_containers_are_left_out() {
-        let found = mounts("/dev/vda / ext4 rw 0 1\noverlay /run/pod/rootfs overlay rw 0 0\n");
+        let table = "/dev/vda / ext4 rw 0 1\noverlay /run/pod/rootfs overlay rw 0 0\n";
+        let found = describe_mounts(table, mounts::TIMEOUT);
         assert_eq!(found.as_array().map(Vec::len), Some(1), "{found}");
     }
 }
