@@ -56,7 +56,7 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
 /// Reports a member that does not answer. After a timeout, it may only be slow.
 fn unreachable(world: &World, host: &str, error: &str, lacks_client: bool) -> Finding {
     let reason = Failure::from_message(error).msg;
-    let is_slow = reason.contains("deadline exceeded") && !reason.contains("connection refused");
+    let is_slow = Etcd::is_timeout(&reason);
     // etcdctl logs its attempts as JSON.
     let reason = match reason.split_once(r#"{"level""#) {
         Some((before, log)) => format!(
@@ -71,7 +71,13 @@ fn unreachable(world: &World, host: &str, error: &str, lacks_client: bool) -> Fi
     let fix = match lacks_client {
         true => "install the package cri-tools, or etcdctl".to_owned(),
         // No other member could give it the data.
-        false if world.plan.control_planes.len() == 1 => log,
+        false
+            if world
+                .facts()
+                .all(|(_, facts)| facts.etcd.as_ref().is_none_or(|etcd| etcd.error.is_some())) =>
+        {
+            log
+        }
         false => replacement(world, host, &format!("{log}; if its data are lost or corrupt")),
     };
     Finding::error(Id::EtcdUnreachable, host, format!("cannot query the etcd member: {reason}"))
@@ -550,19 +556,25 @@ mod tests {
     }
 
     #[test]
-    fn member_is_replaced_only_if_it_was_asked_and_has_peers() {
+    fn member_is_replaced_only_if_it_was_asked_and_a_peer_works() {
         let fix = |lacks_client, hosts: &[&str]| {
             let etcd =
                 Some(Etcd { error: Some("no answer".to_owned()), lacks_client, ..Etcd::default() });
-            let facts = || Facts { etcd: etcd.clone(), ..Facts::default() };
-            let hosts = hosts.iter().map(|host| (*host, facts())).collect();
+            let facts = |host: &str| {
+                let etcd =
+                    if host.starts_with("cp") { etcd.clone() } else { Some(Etcd::default()) };
+                Facts { etcd, ..Facts::default() }
+            };
+            let hosts = hosts.iter().map(|host| (*host, facts(host))).collect();
             check(&world_with("1.33.4", hosts)).remove(0).fix
         };
-        let three = ["cp1", "cp2", "cp3"];
+        let three = ["cp1", "works", "works-too"];
 
         assert_eq!(fix(true, &three), "install the package cri-tools, or etcdctl");
         assert!(fix(false, &three).contains("etcd replace-member cp1"));
-        assert_eq!(fix(false, &["cp1"]), "read the log of its pod in /var/log/pods");
+        for hosts in [&["cp1"][..], &["cp1", "cp2", "cp3"]] {
+            assert_eq!(fix(false, hosts), "read the log of its pod in /var/log/pods");
+        }
     }
 
     #[test]

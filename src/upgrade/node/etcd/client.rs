@@ -65,6 +65,12 @@ impl Client {
         Ok(Self { place, flags: member.flags()?, shared, mounted })
     }
 
+    /// Replaces etcdctl's time limit for a request.
+    pub(super) fn with_limit(mut self, limit: Option<Duration>) -> Self {
+        self.flags.extend(limit.map(|limit| format!("--command-timeout={}s", limit.as_secs())));
+        self
+    }
+
     /// Returns the directory shared with the static pod, if snapshots pass through it.
     pub(crate) fn shared_dir(&self) -> Option<&Path> {
         (!matches!(self.place, Location::Host(_))).then_some(self.shared.as_path())
@@ -73,22 +79,25 @@ impl Client {
     fn exec(&self, context: &Context, words: &[&str]) -> Result<Output, Failure> {
         let process = match (&self.place, words) {
             (Location::Host(program), [_, words @ ..]) => {
-                Process::new(program).env("ETCDCTL_API", "3").args(words)
+                super::tool::on_host(context, program).args(words)
             }
             (Location::Host(_), []) => return Err(Failure::new("no command given")),
             (Location::Ctr(id), words) => {
                 let name = format!("kup-play-{:x}", rand::random::<u64>());
                 Process::new("ctr")
+                    .in_context(context)
                     .args(["-n", "k8s.io", "tasks", "exec", "--exec-id", &name, id])
                     .args(words)
             }
-            (Location::Crictl(id), words) => Process::new("crictl").args(["exec", id]).args(words),
+            (Location::Crictl(id), words) => {
+                Process::new("crictl").in_context(context).args(["exec", id]).args(words)
+            }
         };
         if words.iter().any(|word| SLOW.contains(word)) {
             let own = format!("--command-timeout={}s", SLOW_TIMEOUT.as_secs());
-            return process.arg(own).in_context(context).timeout(SLOW_TIMEOUT).run();
+            return process.arg(own).timeout(SLOW_TIMEOUT).run();
         }
-        process.in_context(context).timeout(TIMEOUT).run()
+        process.timeout(TIMEOUT).run()
     }
 
     pub(crate) fn run(&self, context: &Context, words: &[&str]) -> Result<Output, Failure> {
@@ -159,12 +168,7 @@ impl Client {
 
 /// Returns whether the host has etcdctl 3.4 or later.
 fn has_etcdctl(context: &Context) -> bool {
-    let asked = Process::new("etcdctl")
-        .in_context(context)
-        .env("ETCDCTL_API", "3")
-        .arg("version")
-        .timeout(TIMEOUT)
-        .run();
+    let asked = super::tool::on_host(context, ETCDCTL).arg("version").timeout(TIMEOUT).run();
     let version =
         asked.ok().filter(Output::success).and_then(|output| parse_version(&output.stdout));
     version.is_some_and(|version| (version.major, version.minor) >= (3, 4))

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
@@ -17,6 +18,8 @@ use kup_host::module_utils::{Context, Failure};
 
 /// etcd's default quota in bytes, unless its manifest sets another one.
 const QUOTA: u64 = 2 * 1024 * 1024 * 1024;
+/// Time for the second answer of a slow member. etcdctl has five seconds by default.
+const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Status of the etcd cluster, as seen by the member of this host.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -66,15 +69,37 @@ pub struct Member {
     pub in_use: u64,
 }
 
+impl Etcd {
+    /// Returns whether an error of etcdctl can come from a member that is only slow.
+    pub fn is_timeout(error: &str) -> bool {
+        error.contains("deadline exceeded") && !error.contains("connection refused")
+    }
+}
+
 /// Returns the status, or `None` on a host without a member. That of an external etcd is returned on control planes
 /// with etcdctl.
 pub(crate) fn status(context: &Context, root: Root) -> Option<Etcd> {
+    status_within(context, root, None)
+}
+
+/// Returns the status like [`status`], and asks again with more time if a member was too slow. A refusal must not rest on one
+/// answer.
+pub(crate) fn patient_status(context: &Context, root: Root) -> Option<Etcd> {
+    let etcd = status(context, root)?;
+    let mut errors = etcd.error.iter().chain(etcd.members.iter().map(|member| &member.error));
+    if etcd.external || !errors.any(|error| Etcd::is_timeout(error)) {
+        return Some(etcd);
+    }
+    status_within(context, root, Some(PATIENCE))
+}
+
+fn status_within(context: &Context, root: Root, limit: Option<Duration>) -> Option<Etcd> {
     if !fs::exists(root.path(layout::ETCD_MANIFEST)).unwrap_or(false) {
         return external_status(context, &LocalMember::external(context, root)?);
     }
     let member = LocalMember::find(context, root, None, None);
     let quota = member.quota.filter(|quota| *quota > 0).unwrap_or(QUOTA);
-    let client = Client::find(context, &member);
+    let client = Client::find(context, &member).map(|client| client.with_limit(limit));
     let lacks_client = client.is_err() && !super::client::can_list_containers(context);
     Some(match client.and_then(|client| ask(context, &member, &client)) {
         Ok(etcd) => Etcd { quota, disk_latencies: metrics::latencies(root), ..etcd },

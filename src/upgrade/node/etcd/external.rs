@@ -105,7 +105,12 @@ impl Settings {
         let files = service.environment_files().into_iter().map(|(_, text)| text);
         let texts: Vec<_> = service.variables().into_iter().chain(files).collect();
 
-        let asked = Process::new(program).arg("--version").in_context(context).run().ok();
+        let asked = Process::new(program)
+            .arg("--version")
+            .in_context(context)
+            .with_query_timeout()
+            .run()
+            .ok();
         let version = asked.as_ref().and_then(|output| super::tool::parse_version(&output.stdout));
         Some(Self::new(&texts, &command, version))
     }

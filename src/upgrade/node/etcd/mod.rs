@@ -22,7 +22,7 @@ pub use alarm::Alarm;
 pub(crate) use answers::Endpoint;
 pub(crate) use client::Client;
 pub use cluster::{Etcd, Member};
-pub(crate) use cluster::{external_status, status};
+pub(crate) use cluster::{external_status, patient_status, status};
 pub use contents::Contents;
 pub(crate) use contents::{check_data_version, stored_members};
 pub(crate) use external::endpoints;

@@ -1,6 +1,7 @@
 //! Programs that restore snapshots while etcd is stopped: etcdutl, or etcdctl before 3.6, from etcd's
 //! image or from the host.
 
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -8,6 +9,7 @@ use crate::image::Image;
 use crate::images::crio::Storage;
 use crate::images::{has_ctr, snapshotter};
 use crate::layout::Root;
+use crate::proxy::Proxy;
 use kup_host::module_utils::process::{Output, Process};
 use kup_host::module_utils::{Context, Failure, commands, hinted};
 use kup_host::version::Version;
@@ -171,7 +173,7 @@ impl Program {
     /// to.
     fn process(&self, context: &Context, dirs: &[&Path], words: &[&str]) -> Process {
         match self {
-            Self::Host(name) => Process::new(name).args(words).env("ETCDCTL_API", "3"),
+            Self::Host(name) => on_host(context, name).args(words),
             Self::Image { name, image, snapshotter } => {
                 remove_container(context);
                 let mut process = ctr().args(["run", "--rm", "--env", "ETCDCTL_API=3"]);
@@ -183,11 +185,20 @@ impl Program {
                     let mount = format!("type=bind,src={path},dst={path},options=rbind:rw");
                     process = process.args(["--mount", &mount]);
                 }
-                process.args([image.as_str(), CONTAINER, name]).args(words)
+                process.args([image.as_str(), CONTAINER, name]).args(words).in_context(context)
             }
         }
-        .in_context(context)
     }
+}
+
+/// Returns etcdctl or etcdutl of the host. They refuse a flag for which they also have a variable, so of those in the login they
+/// get only the account.
+pub(crate) fn on_host(context: &Context, program: impl AsRef<OsStr>) -> Process {
+    let is_flag = |name: &str| {
+        name.strip_prefix("ETCDCTL_").is_some_and(|flag| !matches!(flag, "USER" | "PASSWORD"))
+    };
+    let process = Process::new(program).without_inherited(is_flag).in_context(context);
+    Proxy::none(context).limit(process).env("ETCDCTL_API", "3")
 }
 
 /// Returns `ctr` for containerd's Kubernetes namespace.
