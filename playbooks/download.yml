@@ -8,6 +8,7 @@
 - name: Download packages and images
   hosts: kube_control_plane:kube_node
   become: true
+  gather_subset: "{{ kup.gather_subset }}"
   strategy: free
   tasks:
     - name: Prepare the host

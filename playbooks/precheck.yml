@@ -4,6 +4,7 @@
 - name: Check the hosts
   hosts: kube_control_plane:kube_node
   become: true
+  gather_subset: "{{ kup.gather_subset }}"
   any_errors_fatal: true
   tasks:
     - import_tasks: tasks/version.yml

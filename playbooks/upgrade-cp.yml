@@ -53,6 +53,7 @@
   hosts: kube_control_plane
   serial: 1
   become: true
+  gather_subset: "{{ kup.gather_subset }}"
   tasks:
     - import_tasks: tasks/checkpoint.yml
 
@@ -70,6 +71,9 @@
         # The downloads can have made the kubelet delete images, and a resumed run can come days later.
         - name: Check that this control plane node can still start pods
           pod_start: {hosts: ["{{ inventory_hostname }}"]}
+
+        - name: Check that its programs can still start
+          next_start: {programs: [kubelet, etcd, control_plane], except: [checkpoint, sandbox]}
 
         # Step 1. kubectl must not be older than the API server by more than one minor version.
         - name: Install kubeadm
@@ -89,8 +93,17 @@
             restart_kubelet: "{{ not (kup.upgrades_kubelets or upgrade_step == 'soak') }}"
             # kube-proxy must not be newer than a version that another API server still emulates.
             addons: "{{ upgrade_step != 'finish' or kup.node.is_in_last_batch }}"
+            hold_proxy: true
             hold_coredns: true
           register: kup_components
+
+        - when: kup_components.holds_proxy | default(false)
+          block:
+            - name: Test the new kube-proxy on one node
+              proxy_test:
+
+            - name: Replace kube-proxy on the other nodes
+              kubeadm: {command: proxy}
 
         - when: kup_components.holds_coredns | default(false)
           block:
@@ -152,6 +165,7 @@
   hosts: kube_control_plane
   serial: 1
   become: true
+  gather_subset: "{{ kup.gather_subset }}"
   tasks:
     - import_tasks: tasks/checkpoint.yml
 

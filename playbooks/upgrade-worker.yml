@@ -19,6 +19,7 @@
 - name: Prepare the workers
   hosts: "{{ kup.drains.workers }}"
   become: true
+  gather_subset: "{{ kup.gather_subset }}"
   max_fail_percentage: 0
   tasks:
     - import_tasks: tasks/checkpoint.yml
@@ -55,6 +56,7 @@
   hosts: "{{ kup.drains.workers }}"
   serial: "{{ kup.drains.serial or worker_serial }}"
   become: true
+  gather_subset: "{{ kup.gather_subset }}"
   max_fail_percentage: 0
   tasks:
     - import_tasks: tasks/checkpoint.yml

@@ -345,7 +345,9 @@ argument_specs:
           - rollback_trial.ignore
           - host_reboot.ignore
           - network_plugin.ignore
+          - next_start.ignore
           - node_pressure.ignore
+          - node_test.ignore_findings
           - own_host.ignore
           - pod_start.ignore
           - snapshot_version.ignore
@@ -558,6 +560,7 @@ argument_specs:
           - node_test.timeout
           - cluster_test.timeout
           - proxy_rollout.timeout
+          - proxy_test.timeout
           - bluegreen_readiness.timeout
           - bluegreen_nodes.timeout
           - rehearsal_setup.timeout

@@ -17,7 +17,7 @@
     - import_tasks: ../tasks/rollback-plan.yml
 
     - name: Gather facts about the hosts that are still nodes
-      setup:
+      setup: {gather_subset: "{{ kup.gather_subset }}"}
       when: inventory_hostname not in kup.rollback.left
 
     - name: Check that the cluster can be rolled back
@@ -60,6 +60,13 @@
           hint: to accept that, add {{ kup.drains.consent }}
       when: kup.drains.losses | length > 0 and kup_is_confirmed
       run_once: true
+
+    # The rollback restores the kubelet's settings, and with them the policies of its state files.
+    - name: Check that the programs can start again
+      next_start:
+        programs: [kubelet, etcd, control_plane]
+        except: "{{ ['checkpoint'] + (['data'] if kup.rollback.phases.etcd else []) }}"
+      when: inventory_hostname in kup.rollback.hosts and kup.node.rollback.restores
 
     # restore-members.yml restores the decrypted snapshot.
     - name: Decrypt the backup until the run ends

@@ -25,6 +25,11 @@
   vars: {moment: before_node}
   when: kup.hook is not none
 
+# The precheck has done that, but a node's turn can come days later.
+- name: Check that the kubelet can start again
+  next_start: {programs: [kubelet], except: [checkpoint]}
+  when: kup.node.procedure == 'upgrade'
+
 - name: Measure what works on the node
   node_test: {state: measured}
   register: kup_measured

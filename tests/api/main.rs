@@ -50,6 +50,7 @@ mod proxies;
 mod recreation;
 mod repairs;
 mod replays;
+mod restarts;
 mod restore;
 mod resumes;
 mod reverts;

@@ -55,6 +55,10 @@
         # Without a terminal, a run starts only if the user has named its cluster.
         optional: "{{ not kup_play_from_kubeconfig | default(false) }}"
 
+    - name: Check that the nodes can start pods
+      pod_start: {hosts: "{{ kup_planned }}", addons: true}
+      when: kup_planned | length > 0
+
     - import_tasks: ../../tasks/download-updates.yml
       any_errors_fatal: true
 
@@ -62,6 +66,7 @@
   hosts: kube_control_plane
   serial: 1
   become: true
+  gather_subset: "{{ kup.gather_subset }}"
   tasks:
     - import_tasks: batch.yml
 
@@ -69,6 +74,7 @@
   hosts: "{{ kup.drains.workers }}"
   serial: "{{ kup.drains.serial or worker_serial }}"
   become: true
+  gather_subset: "{{ kup.gather_subset }}"
   max_fail_percentage: 0
   tasks:
     - import_tasks: batch.yml

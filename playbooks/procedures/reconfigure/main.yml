@@ -31,6 +31,13 @@
         kup_planned: "{{ kup.reconfiguration.nodes | dict2items | selectattr('value.drain') | map(attribute='key') | list }}"
       when: kup_planned | length > 0
 
+    # The procedure deletes a state file that conflicts with its own settings.
+    - name: Check that the programs can start again
+      next_start:
+        programs: "{{ (['kubelet'] if kup.node.reconfiguration.kubelet else []) + (['etcd', 'control_plane'] if kup.node.reconfiguration.files else []) }}"
+        except: "{{ ['checkpoint'] if kup.node.reconfiguration.checkpoints else [] }}"
+      when: inventory_hostname in kup.reconfiguration.nodes
+
     - name: Show the plan
       debug:
         msg: "{{ kup.reconfiguration.lines + kup.drains.lines }}"
@@ -64,6 +71,9 @@
 
         - import_tasks: ../../tasks/untested-nodes.yml
           vars: {node_procedure: reconfigure, kup_may_fail: true}
+
+        - name: Check that the control plane nodes can start pods
+          pod_start: {hosts: "{{ kup.reconfiguration.nodes | list | intersect(groups.kube_control_plane) }}"}
 
         - import_tasks: ../../tasks/baseline.yml
 

@@ -44,6 +44,15 @@
       run_once: true
       when: ansible_check_mode
 
+    # The containers restart in their pods, with new certificates.
+    - name: Check that the programs can start again
+      next_start:
+        programs: >-
+          {{ (['kubelet'] if renew_kubelets and inventory_hostname not in kup.renewal.valid_kubelets else [])
+             + (['etcd', 'control_plane'] if inventory_hostname not in kup.renewal.valid_control_planes else []) }}
+        except: [credentials, sandbox]
+      any_errors_fatal: true
+
     - import_tasks: ../../tasks/begin.yml
       vars:
         kup_confirmed: "{{ renew_confirm }}"

@@ -74,6 +74,9 @@
       when: kup_compared_nodes.lines | length > 0
       run_once: true
 
+    - name: Check that the control plane can start again
+      next_start: {programs: [etcd, control_plane], except: [data]}
+
     - name: Ask before changing anything
       include_tasks: ../../tasks/confirm.yml
       vars:

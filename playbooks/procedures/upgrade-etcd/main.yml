@@ -112,6 +112,10 @@
           etcd_cluster: {purpose: backup}
           when: etcd_image | length > 0
 
+        - name: Check that the members can start again
+          next_start: {programs: [etcd]}
+          when: etcd_image | length > 0 and inventory_hostname in kup_outdated
+
         - name: Show the plan
           debug:
             msg: "etcd gets {{ 'the image ' ~ etcd_image if etcd_image else 'version ' ~ etcd_programs.version }} on {{ kup_outdated | join(', then ') }}."
@@ -119,6 +123,10 @@
 
         - import_tasks: confirm.yml
           vars: {kup_question: "The upgrade of etcd will start, as shown above."}
+
+        - name: Check that their nodes can start pods
+          pod_start: {hosts: "{{ kup_outdated }}"}
+          when: etcd_image | length > 0
 
         - import_tasks: ../../tasks/baseline.yml
 

@@ -1,6 +1,4 @@
-//! Module `pod_start`: keeps kubeadm away from a control plane node on which no pod starts.
-
-use std::time::Duration;
+//! Module `pod_start`: keeps a run from stopping pods that could not start again.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -9,27 +7,27 @@ use crate::actions::call::on_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, hinted,
 };
-use crate::kubernetes::node_test::Verdict;
-use crate::kubernetes::{Api, node};
-use crate::upgrade::cluster::node_test::Tester;
+use crate::kubernetes::addon::{Addon, Name};
+use crate::kubernetes::node_test::sample;
+use crate::kubernetes::{Api, Node, node};
+use crate::upgrade::cluster::node_test::{Tester, start};
 use crate::upgrade::cluster::{self, ClusterContext, lock};
-use crate::upgrade::precheck::{Id, Ignore};
+use crate::upgrade::precheck::{Finding, Id, Ignore};
 use kup_host::module_utils::args::{Flag, TextList};
-use kup_node::image_pull::ImagePull;
-use kup_node::node_probe::{NodeProbe, PauseImage};
 
-/// Time for the test pod. It is long, so that a busy node is not refused.
-const START: Duration = Duration::from_secs(120);
-/// Time in which a runtime may pull its sandbox image for the test pod, before the task pulls it.
-const OWN_PULL: Duration = Duration::from_secs(30);
+/// Number of workers that start a pod. The others do before their drains.
+const WORKERS: usize = 20;
 
 /// Fails if a test pod does not start on one of the nodes, or if its container runtime lacks its sandbox image and cannot pull
-/// it. A static pod that kubeadm stops there would not return. In check mode, checks nothing.
+/// it. Of more than 20 workers, only a sample is checked. In check mode, checks nothing.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PodStart {
     /// Hosts to check.
     hosts: TextList,
+    /// Also start a copy of CoreDNS and of kube-proxy, if their ConfigMaps have changed since their last start. Default: false.
+    #[serde(default)]
+    addons: Flag,
     /// Without it, only the sandbox image is checked. Default: true.
     #[serde(default = "Flag::yes")]
     test_pod: Flag,
@@ -53,75 +51,71 @@ impl Action for PodStart {
         let api = cluster::persistent_api(context).await?;
         lock::enter(context).await?;
 
-        let mut nodes: Vec<String> = context.node_names().await.nodes(&self.hosts.0);
-        nodes.retain(|node| !ignore.iter().any(|ignore| ignore.covers(Id::PodStartFails, node)));
-        let checks = nodes.iter().map(|node| Box::pin(self.obstacle(context, &api, node)));
-        let obstacles = on_hosts(checks.collect()).await;
+        let nodes = self.nodes(context, &api).await?;
+        let checks = nodes
+            .iter()
+            .map(|node| Box::pin(start::obstacle(context, &api, node, self.test_pod.0)));
+        let mut obstacles = Vec::new();
+        for (node, obstacle) in nodes.iter().zip(on_hosts(checks.collect()).await) {
+            obstacles.extend(obstacle?.map(|reason| (node.name(), reason)));
+        }
+        if !obstacles.is_empty() {
+            return Err(start::refusal(&obstacles));
+        }
 
-        let (mut lines, mut findings) = (Vec::new(), Vec::new());
-        for (node, obstacle) in nodes.iter().zip(obstacles) {
-            if let Some(obstacle) = obstacle? {
-                lines.push(format!("{node}: {obstacle}"));
-                findings.push(format!("{}:{node}", Id::PodStartFails));
-            }
+        for name in
+            [Name::CoreDns, Name::Proxy].into_iter().filter(|_| self.addons.0 && self.test_pod.0)
+        {
+            Box::pin(check_addon(context, &api, name, &ignore)).await?;
         }
-        if lines.is_empty() {
-            return Ok(Outcome::default());
-        }
-        Err(Error::Failed(hinted!(
-            "cannot upgrade the control plane: kubeadm would stop etcd and the API server where no pod starts\n{}",
-            lines.join("\n");
-            hint: "repair the node; to continue anyway, add --ignore {}", findings.join(",")
-        )))
+        Ok(Outcome::default())
     }
 }
 
 impl PodStart {
-    /// Returns the reason why a node starts no pod.
-    async fn obstacle(
-        &self,
-        context: &Context,
-        api: &Api,
-        node: &str,
-    ) -> Result<Option<String>, Error> {
-        let PauseImage { image, missing_sandbox } =
-            context.call(node, NodeProbe::pause_image()).await?;
-        let image = image.as_ref().or(missing_sandbox.as_ref());
+    /// Returns the nodes to check. One that is broken already may be what the run repairs.
+    async fn nodes(&self, context: &Context, api: &Api) -> Result<Vec<Node>, Error> {
+        let names = context.node_names().await;
+        let wanted: Vec<String> = names.nodes(&self.hosts.0);
+        let planes: Vec<String> = names.nodes(&cluster::control_plane_names(context));
+        let is_upgrade = context.run().is_some_and(|run| run.procedure.is_upgrade());
 
-        // A pod that starts is the better evidence: the runtime can run with other settings than those in its files.
-        if let Some(sandbox) = &missing_sandbox {
-            if self.start(context, api, node, image, OWN_PULL).await? == Some(Verdict::Works) {
-                return Ok(None);
-            }
-            let pulled = context.call(node, ImagePull::call(vec![sandbox.clone()])).await?;
-            if let Some(reason) = pulled.refused.get(sandbox) {
-                return Ok(Some(format!(
-                    "its container runtime lacks the sandbox image {sandbox}, and cannot pull it: {reason}"
-                )));
+        let all = node::all(api).await?;
+        let (mut chosen, mut workers) = (Vec::new(), Vec::new());
+        for node in all.iter().filter(|node| wanted.iter().any(|name| name == node.name())) {
+            let is_plane = planes.iter().any(|name| name == node.name());
+            let is_broken = !node.is_ready() || node.is_held();
+            match (is_plane, is_broken) {
+                _ if start::is_accepted(&self.ignore.0, node.name()) => {}
+                // An outage of the API can have made it NotReady.
+                (true, _) if is_upgrade || !is_broken => chosen.push(node),
+                (false, false) => workers.push(node),
+                _ => {}
             }
         }
-
-        Ok(match self.start(context, api, node, image, START).await? {
-            Some(Verdict::Fails(reason) | Verdict::Unsteady(reason)) => {
-                Some(format!("a test pod does not start: {reason}"))
-            }
-            Some(Verdict::Works | Verdict::NotChecked(_) | Verdict::Absent(_)) | None => None,
-        })
+        Ok(chosen.into_iter().chain(sample(&workers, WORKERS)).cloned().collect())
     }
+}
 
-    /// Starts a test pod, unless no image is known, or the user does without the test.
-    async fn start(
-        &self,
-        context: &Context,
-        api: &Api,
-        name: &str,
-        image: Option<&String>,
-        time: Duration,
-    ) -> Result<Option<Verdict>, Error> {
-        let Some(image) = image.filter(|_| self.test_pod.0) else { return Ok(None) };
-        context.progress(format!("waiting for a test pod on node {name}"));
+async fn check_addon(
+    context: &Context,
+    api: &Api,
+    name: Name,
+    ignore: &[Ignore],
+) -> Result<(), Error> {
+    let is_ignored =
+        |addon: &Addon| ignore.iter().any(|entry| entry.covers(Id::RestartFails, &addon.object));
+    let Some(addon) = Addon::read(api, name).await?.filter(|addon| !is_ignored(addon)) else {
+        return Ok(());
+    };
+    let Some(node) = addon.node_for_test(api).await? else { return Ok(()) };
 
-        let node = node::get(api, name).await?;
-        Ok(Tester::new(context, api, name).try_runtime(&node, image, time).await?)
-    }
+    context.progress(format!("waiting for a copy of {} on node {node}", addon.object));
+    let Some(line) = Tester::new(context, api, &node).try_addon(&addon).await? else {
+        return Ok(());
+    };
+    Err(Error::Failed(hinted!(
+        "cannot replace the pods of {}: its ConfigMap has changed since their start, and a new pod fails: {line}", addon.object;
+        hint: "correct the ConfigMap; to continue anyway, add {}", Finding::error(Id::RestartFails, &addon.object, "").option()
+    )))
 }

@@ -69,19 +69,17 @@ impl Action for ProxyRollout {
 async fn advance(api: &Api) -> Result<Option<String>, ApiError> {
     let Some(set) = daemon_sets::proxy(api).await? else { return Ok(None) };
     let nodes = node::all(api).await?;
-    let dead: Vec<_> = nodes.iter().filter(|node| !node.is_ready()).map(Node::name).collect();
-    let problem = proxy_problem(&set, dead.len());
-    if dead.is_empty() || problem.is_some() || set.is_updated_on_delete() {
+    let dead = nodes.iter().filter(|node| !node.is_ready()).count();
+    let problem = proxy_problem(&set, dead);
+    if dead == 0 || problem.is_some() || set.is_updated_on_delete() {
         return Ok(problem);
     }
 
-    let mut pods: Vec<Pod> =
-        api.all(Some("kube-system"), &Query::default().with_labels("k8s-app=kube-proxy")).await?;
-    pods.retain(|pod| !dead.contains(&pod.spec.node_name.as_str()));
+    let pods = pods_on_ready_nodes(api, &nodes).await?;
     // The status of the DaemonSet can still count the pod that was just deleted.
     let wanted = set.wanted_pods();
     let available = pods.iter().filter(|pod| pod.is_available()).count();
-    if available < pods.len() || ((available + dead.len()) as i64) < wanted {
+    if available < pods.len() || ((available + dead) as i64) < wanted {
         return Ok(Some(format!("kube-proxy is ready on {available} of {wanted} nodes")));
     }
 
@@ -90,7 +88,15 @@ async fn advance(api: &Api) -> Result<Option<String>, ApiError> {
     Ok(Some(format!("kube-proxy is replaced on {}", next.spec.node_name)))
 }
 
-fn is_outdated(pod: &Pod, set: &Workload<Pod>) -> bool {
+pub(super) async fn pods_on_ready_nodes(api: &Api, nodes: &[Node]) -> Result<Vec<Pod>, ApiError> {
+    let dead: Vec<_> = nodes.iter().filter(|node| !node.is_ready()).map(Node::name).collect();
+    let mut pods: Vec<Pod> =
+        api.all(Some("kube-system"), &Query::default().with_labels("k8s-app=kube-proxy")).await?;
+    pods.retain(|pod| !dead.contains(&pod.spec.node_name.as_str()));
+    Ok(pods)
+}
+
+pub(super) fn is_outdated(pod: &Pod, set: &Workload<Pod>) -> bool {
     let image = set.spec.template.spec.containers.first().map(|container| container.image.as_str());
 
     // A webhook can change the image of a new pod, and a rollback the generation of an unchanged template.

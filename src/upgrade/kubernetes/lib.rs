@@ -1,6 +1,7 @@
 //! Client for the Kubernetes API. Objects are partial structs, so that every version from 1.20 on is
 //! supported; the `kube` crate handles kubeconfig files, TLS and authentication.
 
+pub mod addon;
 pub mod admission;
 mod api;
 pub mod availability;
@@ -28,6 +29,7 @@ pub mod last_applied;
 pub mod leaders;
 pub mod lease;
 mod list;
+pub mod log_line;
 mod login;
 pub mod node;
 pub mod node_test;

@@ -29,12 +29,19 @@ partial::structs! {
         pub kubernetes_version: String,
         pub image_repository: Option<String>,
         pub control_plane_endpoint: String,
+        pub networking: Networking,
         pub certificates_dir: Option<String>,
         pub(crate) feature_gates: Map<String, Json>,
         pub(crate) api_server: ApiServer,
         pub etcd: Etcd,
         dns: Addon,
         proxy: Addon,
+    }
+
+    pub struct Networking {
+        pub service_subnet: String,
+        pub pod_subnet: String,
+        pub dns_domain: String,
     }
 
     pub(crate) struct ApiServer {

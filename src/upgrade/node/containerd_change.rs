@@ -193,8 +193,7 @@ impl Host<'_> {
 
     /// Returns the reason why the kubelet could not use the running containerd. It only logs a plugin that fails.
     fn test(&self, record: &Record) -> Result<(), String> {
-        let plugins = commands::run(self.context, "ctr", ["plugins", "list"]);
-        let plugins = plugins.map(|output| output.stdout).unwrap_or_default();
+        let plugins = commands::query(self.context, "ctr", ["plugins", "list"]).unwrap_or_default();
         if plugins.lines().any(|line| line.contains("cri") && line.trim_end().ends_with("error")) {
             return Err("its plugin for the kubelet has not started".to_owned());
         }
@@ -219,7 +218,7 @@ impl Host<'_> {
     fn limits(&self) -> Option<[String; 2]> {
         let value = |property: &str| {
             let words = ["show", "--value", "--property", property, "containerd"];
-            let output = commands::must(self.context, "systemctl", words).ok()?;
+            let output = commands::query(self.context, "systemctl", words)?;
             Some(output.trim().to_owned()).filter(|value| !value.is_empty())
         };
         Some([value("LimitNOFILESoft")?, value("LimitNOFILE")?])

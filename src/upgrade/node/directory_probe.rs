@@ -54,6 +54,7 @@ impl DirectoryProbe {
 impl Module for DirectoryProbe {
     const DECLARATION: Declaration =
         Declaration::new("directory_probe", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .probe()
             .internal();
 
     fn run(self, _: &Context) -> Result<Outcome, Failure> {

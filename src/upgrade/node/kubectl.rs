@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
+use crate::proxy::Proxy;
 use crate::wait::{self, Attempt, Limit};
 use kup_host::module_utils::process::{Output, Process};
 use kup_host::module_utils::{Context, Failure};
@@ -12,6 +13,8 @@ use kup_host::module_utils::{Context, Failure};
 pub struct Kubectl<'a> {
     context: &'a Context,
     options: Vec<String>,
+    /// Replaces the way that the host usually takes to the API.
+    proxy: Option<Proxy>,
 }
 
 impl<'a> Kubectl<'a> {
@@ -23,7 +26,8 @@ impl<'a> Kubectl<'a> {
         // It would leave its cache in the home directory.
         let cache = format!("--cache-dir={}", context.scratch.join("kubectl").display());
         let fixed = ["--namespace=kube-system", "--request-timeout=10s"].map(str::to_owned);
-        Self { context, options: [[format!("--kubeconfig={kubeconfig}"), cache], fixed].concat() }
+        let options = [[format!("--kubeconfig={kubeconfig}"), cache], fixed].concat();
+        Self { context, options, proxy: None }
     }
 
     /// Uses this API server instead of the cluster's endpoint.
@@ -32,10 +36,20 @@ impl<'a> Kubectl<'a> {
         self
     }
 
+    pub(crate) fn with_proxy(self, proxy: Proxy) -> Self {
+        Self { proxy: Some(proxy), ..self }
+    }
+
     /// Runs a command once. `object` is its standard input.
     pub fn run(&self, words: &[&str], object: Option<&Json>) -> Result<Output, Failure> {
         let process =
             Process::new("kubectl").in_context(self.context).args(&self.options).args(words);
+        // Variables and a kuberc of the login can change its server, its defaults and its output.
+        let process =
+            process.without_inherited(|name| name.starts_with("KUBE")).env("KUBERC", "off");
+        let proxy = self.proxy.clone().unwrap_or_else(|| Proxy::for_api(self.context));
+
+        let process = proxy.limit(process).with_query_timeout();
         process.stdin(object.map(kup_host::yaml::to_json).unwrap_or_default()).run()
     }
 

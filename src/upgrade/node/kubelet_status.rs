@@ -45,7 +45,8 @@ impl KubeletStatus {
 
 impl Module for KubeletStatus {
     const DECLARATION: Declaration =
-        Declaration::new("kubelet_status", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("kubelet_status", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .probe();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Age>];
 
     fn run(self, _context: &Context) -> Result<Outcome, Failure> {

@@ -83,3 +83,8 @@ pub fn file(name: &str) -> String {
 pub fn manifest(component: &str) -> String {
     format!("{MANIFESTS}/{component}.yaml")
 }
+
+/// Returns the path of a component's manifest while its pod is stopped.
+pub(crate) fn stopped_manifest(component: &str) -> String {
+    format!("{STOPPED_MANIFESTS}/{component}.yaml")
+}

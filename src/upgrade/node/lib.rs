@@ -23,6 +23,7 @@ pub mod etcd_flags;
 mod etcd_member;
 pub mod etcd_snapshot;
 pub mod etcd_status;
+mod exit_reason;
 pub mod flags;
 pub mod host_state;
 pub mod host_updates;
@@ -67,6 +68,7 @@ mod search_path;
 mod served;
 pub mod settings_host;
 mod signal;
+pub mod start_host;
 mod static_pod;
 mod static_pods;
 mod stored_files;
@@ -74,6 +76,7 @@ mod stored_files;
 mod testing;
 mod tree;
 pub mod trial_host;
+mod unit_file;
 mod unit_log;
 mod upgrade_process;
 pub mod virtual_address;
@@ -82,6 +85,7 @@ mod wait;
 pub use self::kubelet::flags_file::{FILE as KUBELET_FLAGS_FILE, FlagsFile};
 pub use self::kubelet::runtime::has_instance_file;
 pub use self::static_pod::Manifest;
+pub use self::unit_log::brief_error;
 use kup_host::module_utils::Spec;
 use kup_host::modules::{Modules, OnHost, spec};
 
@@ -127,6 +131,7 @@ static MODULES: &[Spec<OnHost>] = &[
     spec::<roster_host::RosterHost>(),
     spec::<rpm_hold::RpmHold>(),
     spec::<settings_host::SettingsHost>(),
+    spec::<start_host::StartHost>(),
     spec::<static_pods::StaticPods>(),
     spec::<stored_files::StoredFiles>(),
     spec::<trial_host::TrialHost>(),

@@ -1,4 +1,6 @@
-//! The kernel's table of mounted file systems.
+//! The kernel's tables of mounted file systems and of swap.
+
+use std::fs;
 
 pub(crate) const PATH: &str = "/proc/self/mountinfo";
 
@@ -24,5 +26,30 @@ impl<'a> Mount<'a> {
             kind: last.next()?,
             source: last.next()?,
         })
+    }
+}
+
+/// Returns the active swap devices and files, from the first column of `/proc/swaps`.
+pub(crate) fn swap() -> Vec<String> {
+    swaps(&fs::read_to_string("/proc/swaps").unwrap_or_default())
+}
+
+fn swaps(text: &str) -> Vec<String> {
+    text.lines()
+        .skip(1)
+        .filter_map(|line| line.split_whitespace().next())
+        .map(str::to_owned)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn swaps_returns_active_devices() {
+        let text = "Filename Type Size Used Priority\n/dev/sda2 partition 1048572 0 -2\n";
+        assert_eq!(swaps(text), ["/dev/sda2"]);
+        assert!(swaps("Filename Type Size Used Priority\n").is_empty());
     }
 }

@@ -1,46 +1,56 @@
-//! The proxy variables of a host. kubeadm copies all that it sees into the static pods and into kube-proxy, with their
-//! passwords, so it must see only those that the components have already.
+//! The proxy variables of a host. They are meant for downloads, so requests to the cluster do not get them. kubeadm copies all
+//! that it sees into the static pods and into kube-proxy, with their passwords, so it must see only those that the components
+//! have already.
 
 use std::collections::BTreeMap;
-use std::fs;
+use std::path::Path;
 
-use super::layout::{self, Root};
-use super::static_pod::Manifest;
-use kup_host::module_utils::Context;
+use super::layout::{self, API_SERVER, KUBELET};
+use kup_host::module_utils::http::proxies;
 use kup_host::module_utils::process::Process;
+use kup_host::module_utils::{Context, processes};
 
-/// The host's variables, each with the value for kubeadm, which ignores empty ones.
+type Variables = BTreeMap<String, String>;
+
+/// Variables for a program in Go, which ignores empty ones.
 #[derive(Clone, Debug, Default, PartialEq, serde::Serialize)]
-pub(crate) struct Proxy(BTreeMap<String, String>);
+pub(crate) struct Proxy(Variables);
 
 impl Proxy {
-    /// Compares the host's variables with those in its manifests. On a worker, kubeadm copies them nowhere.
-    pub(crate) fn read(context: &Context, root: Root) -> Self {
-        let read = |component: &str| {
-            let text = fs::read_to_string(root.path(&layout::manifest(component))).ok()?;
-            Some(Manifest::parse(component, &text).environment())
-        };
-        let components: Vec<_> = layout::COMPONENTS.into_iter().filter_map(read).collect();
-
-        let inherited = std::env::vars_os()
-            .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-        Self::new(inherited.chain(context.environment.clone()).collect(), &components)
+    /// Returns the variables of the login that all components have, with their values.
+    pub(crate) fn shared(context: &Context, components: &[Variables]) -> Self {
+        Self::new(of_login(context), components)
     }
 
-    fn new(host: BTreeMap<String, String>, components: &[BTreeMap<String, String>]) -> Self {
+    /// Returns the variables for a request to the API. A worker takes the way of its kubelet, which is known to work.
+    pub(crate) fn for_api(context: &Context) -> Self {
+        Self::only(context, if is_control_plane() { Variables::new() } else { of_kubelet() })
+    }
+
+    /// Returns the variables for a direct connection.
+    pub(crate) fn none(context: &Context) -> Self {
+        Self::only(context, Variables::new())
+    }
+
+    /// Returns the proxy variables among those of another program, in place of the host's.
+    pub(crate) fn only(context: &Context, own: Variables) -> Self {
+        let emptied = of_login(context).into_keys().map(|name| (name, String::new()));
+        Self(emptied.chain(own).filter(|(name, _)| is_of_proxy(name)).collect())
+    }
+
+    fn new(host: Variables, components: &[Variables]) -> Self {
         let [first, others @ ..] = components else { return Self::default() };
         let common = |name: &String| {
             let value = first.get(name)?;
             others.iter().all(|other| other.get(name) == Some(value)).then(|| value.clone())
         };
 
-        let copied = host
-            .into_iter()
-            .filter(|(name, value)| name.to_lowercase().ends_with("_proxy") && !value.is_empty());
+        let copied =
+            host.into_iter().filter(|(name, value)| is_of_proxy(name) && !value.is_empty());
         Self(copied.map(|(name, _)| (name.clone(), common(&name).unwrap_or_default())).collect())
     }
 
-    /// Sets the variables for a process of kubeadm.
+    /// Sets the variables for a process.
     pub(crate) fn limit(&self, process: Process) -> Process {
         self.0.iter().fold(process, |process, (name, value)| process.env(name, value))
     }
@@ -50,10 +60,38 @@ impl Proxy {
         self.0.values().any(|value| !value.is_empty())
     }
 
+    /// Returns the proxy through which a request to a URL goes.
+    pub(crate) fn via(&self, url: &str) -> Option<String> {
+        let variable = |name: &str| self.0.get(name).filter(|value| !value.is_empty()).cloned();
+        proxies::from_environment(url, variable)
+    }
+
     /// Returns the names of those that it does not see.
     pub(crate) fn withheld(&self) -> Vec<String> {
         self.0.iter().filter(|(_, value)| value.is_empty()).map(|(name, _)| name.clone()).collect()
     }
+}
+
+pub(crate) fn is_of_proxy(name: &str) -> bool {
+    name.to_lowercase().ends_with("_proxy")
+}
+
+fn is_control_plane() -> bool {
+    [layout::manifest, layout::stopped_manifest]
+        .iter()
+        .any(|path| Path::new(&path(API_SERVER)).exists())
+}
+
+/// Returns the variables of the agent and of the task.
+fn of_login(context: &Context) -> Variables {
+    let inherited = std::env::vars_os()
+        .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    inherited.chain(context.environment.clone()).collect()
+}
+
+/// Returns the variables of the running kubelet.
+pub(crate) fn of_kubelet() -> Variables {
+    processes::outside_of_containers(KUBELET).next().map(processes::environment).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -63,6 +101,19 @@ mod tests {
     fn variables(text: &str) -> BTreeMap<String, String> {
         let pairs = text.split(' ').filter_map(|pair| pair.split_once('='));
         pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    }
+
+    #[test]
+    fn request_gets_only_the_proxy_of_the_kubelet() {
+        let context = Context {
+            environment: variables("https_proxy=login no_proxy=.lab"),
+            ..Context::default()
+        };
+        let via = |kubelet| Proxy::only(&context, variables(kubelet)).via("https://192.0.2.1:6443");
+
+        assert_eq!(via("PATH=/bin"), None);
+        assert_eq!(via("HTTPS_PROXY=own").as_deref(), Some("own"));
+        assert_eq!(via("HTTPS_PROXY=own NO_PROXY=192.0.2.0/24"), None);
     }
 
     #[test]

@@ -2,9 +2,11 @@
 //! those are taken that explain a failure.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
+use regex::Regex;
 
 use crate::layout::KUBELET;
 use kup_host::module_utils::process::Process;
@@ -159,11 +161,12 @@ fn obstacle(log: &str) -> Option<String> {
 
 fn pod_error(log: &str, component: &str) -> Option<String> {
     let pod = format!("{component}-");
-    let error = last_error(log, |error| {
+    let mut errors = log.lines().rev().filter_map(error_text);
+    let error = errors.find(|error| {
         let is_of_pod = error.contains(&pod) && error.contains("kube-system");
         is_of_pod && error.contains("Error syncing pod") && !error.contains("BackOff")
     })?;
-    Some(error_field(&error))
+    Some(shorten(&brief_error(&error_field(error))))
 }
 
 fn mirror_error(log: &str, component: &str) -> Option<String> {
@@ -186,6 +189,24 @@ fn error_field(error: &str) -> String {
 fn last_error(log: &str, is_related: impl Fn(&str) -> bool) -> Option<String> {
     let error = log.lines().rev().filter_map(error_text).find(|error| is_related(error))?;
     Some(shorten(error))
+}
+
+/// Returns an error of the kubelet or the runtime without its quotes, and without the calls through which it has come.
+pub fn brief_error(error: &str) -> String {
+    static WRAPPERS: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r"^.*desc = |(?:failed|Failed) to [^:]*(?:sandbox [0-9a-f]{12,}|containerd task|shim task)[^:]*: |: unknown$").expect("a pattern")
+    });
+    let plain = error.replace(['\\', '"'], "");
+    let plain = WRAPPERS.replace_all(&plain, "");
+
+    // Each call adds the same clause for an image or a file.
+    let clauses: Vec<_> = plain.split(": ").collect();
+    match clauses.as_slice() {
+        [first, _, .., before_last, last] if clauses.len() > 4 => {
+            format!("{first}: {before_last}: {last}")
+        }
+        _ => plain.into_owned(),
+    }
 }
 
 pub(crate) fn shorten(error: &str) -> String {
@@ -279,6 +300,15 @@ mod tests {
 
         let log = r#"E1230 p.go:1] "Error syncing pod" err="no file" pod="kube-system/etcd-cp1""#;
         assert_eq!(pod_error(log, "etcd").as_deref(), Some("no file"));
+    }
+
+    #[test]
+    fn nested_error_keeps_its_subject_and_its_cause() {
+        let log = r#"E1230 p.go:1] "Error syncing pod" err="failed to \"CreatePodSandbox\" for \"etcd-cp1_kube-system(1)\" with CreatePodSandboxError: \"rpc error: code = Unknown desc = failed to get sandbox image \\\"localhost/pause:3.6\\\": failed to pull image: failed to resolve reference: failed to do request: dial tcp 127.0.0.1:80: connect: connection refused\"" pod="kube-system/etcd-cp1""#;
+
+        let expected =
+            "failed to get sandbox image localhost/pause:3.6: connect: connection refused";
+        assert_eq!(pod_error(log, "etcd").as_deref(), Some(expected));
     }
 
     #[test]

@@ -1,9 +1,11 @@
 //! Reasons why a node would not work after a reboot.
 
 use super::finding::{Finding, Id};
+use super::next_start;
 use crate::actions::{Context, Error};
 use crate::terminal::AS_ROOT;
 use kup_node::boot_host::{BootHost, Obstacle, Subject};
+use kup_node::start_host::Program;
 
 /// Checks the task's host. `gets_kernel` if a kernel is installed before the reboot.
 pub(crate) async fn check(context: &Context, gets_kernel: bool) -> Result<Vec<Finding>, Error> {
@@ -18,11 +20,10 @@ pub(crate) async fn check(context: &Context, gets_kernel: bool) -> Result<Vec<Fi
                 Subject::KernelSetting => Id::BootKernelSetting,
                 Subject::Mount => Id::BootMount,
                 Subject::Kernel => Id::BootKernel,
-                Subject::Checkpoint => Id::KubeletCheckpoint,
             };
             Finding::error(id, host, evidence)
                 .error_if(is_certain)
                 .fix(format!("{AS_ROOT}\n{command}"))
         });
-    Ok(findings.collect())
+    Ok(findings.chain(next_start::check(context, &[Program::Host], &[]).await?).collect())
 }

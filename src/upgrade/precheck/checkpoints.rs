@@ -42,7 +42,7 @@ fn finding(world: &World, node: &str, checkpoint: &Checkpoint) -> Option<Finding
 }
 
 /// Returns whether the run may restart the kubelet of a node.
-fn is_restarted(world: &World, name: &str) -> bool {
+pub(super) fn is_restarted(world: &World, name: &str) -> bool {
     let mut nodes = world.cluster.iter().flat_map(|cluster| &cluster.nodes);
     let version = nodes
         .find(|node| node.name() == name)

@@ -13,6 +13,7 @@ use super::drains::settings::DrainSettings;
 use super::drains::{self, batches, pools, stateful};
 use super::finding::merge;
 use super::finding::{Id, Severity};
+use super::next_start::resolver;
 use super::{FINDINGS_WIDTH, Finding, Ignore, Plan, Report, World, collect, host_work, losses};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
@@ -244,6 +245,7 @@ impl DrainPlan {
             }
             if !self.repair.0 {
                 findings.extend(stateful::manual_checks(&world, cluster));
+                findings.extend(resolver::examine(context, api, &world, cluster, of_play).await);
             }
         }
         findings.extend(host_work::findings(&self.planning.host_work));

@@ -213,7 +213,9 @@ fn pending(name: &str, host: &HostPlan) -> Vec<Finding> {
     let mut by_place: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for difference in &host.pending {
         let new = Edit { value: difference.written.clone(), ..difference.edit.clone() };
-        by_place.entry(place(&new)).or_default().push(format!("{new} (now {})", difference.edit));
+        let lines = new.changed_lines(&difference.edit);
+        let change = lines.unwrap_or_else(|| format!("{new} (now {})", difference.edit));
+        by_place.entry(place(&new)).or_default().push(change);
     }
     let findings = by_place.into_iter().map(|(place, changes)| {
         let evidence = format!(

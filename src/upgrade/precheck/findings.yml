@@ -221,11 +221,31 @@ pod-start-fails:
   severity: error
   loss: none
   seen: >-
-    Before its first change, and again before kubeadm runs on a control plane node, an upgrade has found that a test pod
-    does not start there, or that the container runtime lacks its sandbox image and cannot pull it.
-  why: kubeadm stops etcd and the API server. Neither the new nor the previous ones could start on that node.
+    Before its first change, or before the turn of a node, a run has found that a test pod does not start there, or that
+    the container runtime lacks its sandbox image and cannot pull it.
+  why: The static pods and the DaemonSets that the run replaces could not start again, and neither could evicted pods.
   fix: >-
     Fix the cause in the message. To load an image by hand, run `ctr -n k8s.io images import FILE` on the host.
+
+restart-fails:
+  severity: error; warning if the program does not work now either, or if the cause is not certain
+  loss: none
+  seen: >-
+    The run restarts a program that works, but that [would not start again](precheck.md#the-next-start), because a file,
+    a name, an address or an image has changed since its last start.
+  why: The program would stay down. Without its kubelet or its runtime, a node is lost, and without etcd, the API.
+  fix: Undo or complete the change that the finding names.
+
+dns-resolver:
+  severity: error; warning if CoreDNS does not work now either
+  loss: none
+  seen: >-
+    CoreDNS forwards lookups to the name servers of its node. A new pod on this node would get none, one on a loopback
+    address, or only ones that do not answer.
+  why: A pod keeps the name servers of its start. The run replaces the pods, which would then crash, or resolve no outside name.
+  fix: >-
+    Correct the node's resolv.conf, set the kubelet's `resolvConf` to a file with the upstream servers, or name those
+    servers in the Corefile.
 
 apiserver-not-ready:
   severity: error; warning for an API server that has been down for less than five minutes
@@ -1279,6 +1299,15 @@ configuration-missing:
   fix: >-
     Upload the file with which the cluster was created, updated to the cluster's current version: run
     `kubeadm init phase upload-config kubeadm --config FILE`. For `kubelet-config`, use `upload-config kubelet`.
+
+configuration-stale:
+  severity: error; warning if the upgrade does not apply the value
+  loss: none
+  seen: >-
+    The ConfigMap `kubeadm-config` has a `controlPlaneEndpoint` that does not answer, or other networks or another domain
+    than those in use.
+  why: kubeadm writes kube-proxy's server and the flags of the control plane from these values.
+  fix: Store the values that are in use, with `kubectl -n kube-system edit configmap kubeadm-config`.
 
 configuration-pending:
   severity: info; warning for `serverTLSBootstrap`, whose certificates somebody has to approve

@@ -5,7 +5,7 @@ use super::input::{Host, World};
 use kup_node::releases::{MOUNTS_WITH_LABELS, WITHOUT_CGROUP_V1};
 
 /// The subjects of the checks that need the hosts.
-const OF_HOSTS: &str = "packages, images, disks, swap, clocks, certificates, etcd, edits, static pods, kubelet settings, \
+const OF_HOSTS: &str = "packages, images, disks, swap, clocks, certificates, etcd, edits, static pods, restarts, \
     each API server, app_checks";
 
 /// Returns a sentence for each gap. Unless `is_api_only`, the hosts were asked; with `pulls`, they pull their images.

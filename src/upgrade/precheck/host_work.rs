@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::finding::{Finding, Id, few};
-use super::{boot, disk, runtime};
+use super::{boot, disk, next_start, runtime};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
 };
@@ -18,6 +18,7 @@ use kup_host::version::Version;
 use kup_node::containerd_archive::{ContainerdArchive, RuncVersions, Source};
 use kup_node::containerd_change::ContainerdChange;
 use kup_node::host_updates::{CONTAINERD, HostUpdates, Updates};
+use kup_node::start_host::Program;
 
 /// Looks for the updates of the task's host, and for the reasons why its node would not work with a new containerd or after a
 /// reboot. `precheck` and `drain_plan` report those. Changes only the package lists.
@@ -175,6 +176,8 @@ impl PlanHostWork {
                     self.plan_archive(context, version, &mut work).await?;
                 }
                 work.changes_containerd = old != new;
+                work.findings
+                    .extend(next_start::check(context, &[Program::Containerd], &[]).await?);
                 work.findings.extend(runtime::change(host, &usage, old, new, chosen));
                 work.findings
                     .extend(offered.iter().flat_map(|_| runtime::update(host, &usage, old, new)));

@@ -36,6 +36,7 @@ mod kubelet_settings;
 mod load_balancer;
 mod losses;
 pub(super) mod network_plugin;
+pub(crate) mod next_start;
 mod nodes;
 mod object_changes;
 mod outline;

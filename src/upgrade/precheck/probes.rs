@@ -4,7 +4,7 @@ use futures::future::join_all;
 
 use super::finding::{Finding, Id, few};
 use super::input::{Cluster, World};
-use super::kubeadm;
+use super::{kubeadm, next_start};
 use crate::actions::Context;
 use crate::kubernetes::Api;
 use crate::kubernetes::admission::{self, Verdict};
@@ -22,17 +22,18 @@ struct Write {
 
 pub(super) async fn collect(context: &Context, api: &Api, world: &World) -> Vec<Finding> {
     let Ok(cluster) = &world.cluster else { return Vec::new() };
-    let (servers, job, mirrors, others, test_pod) = tokio::join!(
+    let (servers, job, mirrors, others, test_pod, restarts) = tokio::join!(
         api_servers(context, api, world, cluster),
         kubeadm::try_health_check(api, world, cluster),
         mirror_pods(api, world, cluster),
         kubeadms_objects(api, world, cluster),
         test_pod(api, world, cluster),
+        Box::pin(next_start::examine(context, api, world, cluster)),
     );
 
     let writes: Vec<_> = mirrors.into_iter().chain(others).collect();
     let refusals = writes.iter().filter_map(refusal).chain(unchecked(&writes));
-    servers.into_iter().chain(job).chain(refusals).chain(test_pod).collect()
+    servers.into_iter().chain(job).chain(refusals).chain(test_pod).chain(restarts).collect()
 }
 
 /// Asks the API servers as the gate does before each control plane node. Other findings report hosts that do not answer.

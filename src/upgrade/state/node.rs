@@ -203,6 +203,19 @@ pub(super) fn hook(scope: &TaskScope) -> Result<Option<String>, TemplateError> {
     Ok(file.map(|file| std::path::absolute(&file).unwrap_or(file).display().to_string()))
 }
 
+/// Returns the value of `gather_subset`. The facts about hardware can wait for mounts and disks, and only the user's own tasks
+/// may need them.
+pub(super) fn gather_subset(scope: &TaskScope) -> &'static [&'static str] {
+    let has_own_tasks =
+        "hooks_dir is directory or node_tasks or app_checks or kup.has_own_packages";
+
+    // These settings can depend on facts themselves.
+    match evaluate(scope, has_own_tasks).is_ok_and(|value| !value.is_true()) {
+        true => &["all", "!hardware"],
+        false => &["all"],
+    }
+}
+
 /// Evaluates an expression with the variables of a task.
 fn evaluate(scope: &TaskScope, expression: &str) -> Result<Value, TemplateError> {
     let dynamic: Arc<dyn Scope> = Arc::new(scope.clone());

@@ -77,7 +77,7 @@ mod tests {
     fn variable_has_the_keys_of_the_schema() {
         let common = variable::common(&RunState::new(false), &crate::upgrade::run::Run::default());
         let mut own: Vec<_> = common.try_iter().expect("keys").map(|key| key.to_string()).collect();
-        own.extend(["hook", "node", "tags"].map(str::to_owned));
+        own.extend(["gather_subset", "hook", "node", "tags"].map(str::to_owned));
         own.sort();
 
         let mut declared: Vec<_> = keys(&SCHEMA).expect("keys").keys().cloned().collect();

@@ -20,6 +20,8 @@ use crate::vars::{RunVars, TaskScope};
 pub(super) struct Schema {
     #[serde(flatten)]
     conclusions: Conclusions,
+    /// The facts that the plays gather: those about hardware only if the run has hooks or other tasks of yours.
+    gather_subset: Vec<String>,
     /// The file of the hook for the variable `moment`; none if there is no such file.
     hook: Option<String>,
     /// The part for the task's host.
@@ -152,6 +154,7 @@ impl Object for Kup {
         let value = match key.as_str()? {
             "node" => self.node(),
             "tags" => Ok(to_value(&Tags::new(self.scope.manager().run()))),
+            "gather_subset" => Ok(to_value(&node::gather_subset(&self.scope))),
             "hook" => node::hook(&self.scope).map(|file| to_value(&file)),
             _ => return self.state.common().get_item(key).ok().filter(|part| !part.is_undefined()),
         };
@@ -161,6 +164,8 @@ impl Object for Kup {
     fn enumerate(self: &Arc<Self>) -> Enumerator {
         let common = self.state.common();
         let keys = common.try_iter().into_iter().flatten();
-        Enumerator::Values(keys.chain(["hook", "node", "tags"].map(Value::from)).collect())
+        Enumerator::Values(
+            keys.chain(["gather_subset", "hook", "node", "tags"].map(Value::from)).collect(),
+        )
     }
 }

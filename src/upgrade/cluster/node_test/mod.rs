@@ -3,6 +3,7 @@
 mod long_wait;
 mod network;
 pub(crate) mod release;
+pub(crate) mod start;
 mod surroundings;
 mod tester;
 
@@ -23,7 +24,7 @@ use crate::actions::{
     Repeat, hinted,
 };
 use crate::kubernetes::node::{self, Stage, TEST_LABEL};
-use crate::kubernetes::node_test::{Measurement, Verdict, Verdicts};
+use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts};
 use crate::kubernetes::patience::Patience;
 use crate::kubernetes::{Api, Node};
 use crate::upgrade::cluster::{self, ClusterContext};
@@ -54,6 +55,9 @@ pub(crate) struct NodeTest {
     /// Patterns (`NAMESPACE/daemonsets.apps/NAME`) of DaemonSets that are not demanded. Default: none.
     #[serde(default)]
     ignore: TextList,
+    /// Findings to ignore, as in `precheck`. `pod-start-fails:NODE` accepts a node that starts no pod. Default: none.
+    #[serde(default)]
+    ignore_findings: TextList,
     /// With `failed`, the cause. Default: none.
     #[serde(default)]
     reason: Text,
@@ -167,7 +171,7 @@ impl NodeTest {
         match (self.state, node.worked_before()?) {
             (State::Measured, None) => {
                 context.progress(format!("waiting for a test pod on node {}", node.name()));
-                let (verdicts, worked) = tester.measure(Extent::Whole).await?;
+                let (verdicts, worked) = self.measure(context, &tester, &node).await?;
                 let outcome = Outcome::from_output(&Measured { worked: Some(worked) });
                 Ok(outcome.with_output(&Checks::from(&verdicts)).with_milestones(gaps(&verdicts)))
             }
@@ -187,6 +191,27 @@ impl NodeTest {
                 node::record_test(&api, node.name(), stage, Some(&self.reason.0)).await?;
                 Ok(Outcome::changed(true))
             }
+        }
+    }
+
+    /// Measures the node. Unless the run is a repair, a node that starts no pod is refused instead of excused.
+    async fn measure(
+        &self,
+        context: &Context,
+        tester: &Tester,
+        node: &Node,
+    ) -> Result<(Verdicts, Measurement), Error> {
+        let (verdicts, worked) = tester.measure(Extent::Whole).await?;
+        let is_demanded = !self.rollback.0
+            && context.run().is_some_and(|run| !run.procedure.tolerates_damage())
+            && !start::is_accepted(&self.ignore_findings.0, node.name());
+        if !is_demanded || !verdicts.failed().any(|(check, _)| *check == Check::Pod) {
+            return Ok((verdicts, worked));
+        }
+
+        match Box::pin(start::obstacle(context, &tester.api, node, true)).await? {
+            Some(reason) => Err(start::refusal(&[(node.name(), reason)])),
+            None => Ok(tester.measure(Extent::Whole).await?),
         }
     }
 

@@ -13,6 +13,7 @@ use super::surroundings::Surroundings;
 use crate::actions::Session;
 use crate::actions::{Context, Error, Remote};
 use crate::journal::Access;
+use crate::kubernetes::addon::Addon;
 use crate::kubernetes::drain::effects::Effects;
 use crate::kubernetes::node_test::equipment::Equipment;
 use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts, kubelet, plugin, pod};
@@ -125,6 +126,12 @@ impl Tester {
         })
         .await?;
         Ok(network.verdicts.0.remove(&Check::Pod))
+    }
+
+    /// Starts a copy of an add-on's pod on the node, and returns its last line if it fails.
+    pub(crate) async fn try_addon(&self, addon: &Addon) -> Result<Option<String>, ApiError> {
+        let node = node::get(&self.api, &self.name).await?;
+        self.with_cleanup(addon.failure_of_copy(&self.api, &node, rand::random())).await
     }
 
     pub(crate) fn ignoring(self, patterns: &[String]) -> Self {

@@ -17,7 +17,7 @@ use crate::actions::{Context, Error, Milestone, hinted};
 use crate::events::Event;
 use crate::journal::Access;
 use crate::kubernetes::health::Baseline;
-use crate::kubernetes::{Api, ApiError, node};
+use crate::kubernetes::{Api, ApiError, Pod, node, pod};
 use crate::upgrade::lists::few;
 use kup_host::module_utils::Unprotected;
 use kup_node::node_probe::NodeProbe;
@@ -169,6 +169,19 @@ impl<'a> ProxySync<'a> {
         Ok(true)
     }
 
+    /// Returns false if a node has followed a new endpoint before, and does not with its new proxy.
+    pub(crate) async fn still_follows(&self, node: &str) -> bool {
+        self.read_baseline().await;
+        if self.with_memory(|memory| memory.followed.get(node) != Some(&true)) {
+            return true;
+        }
+
+        // The wait for all nodes reports a probe that is impossible.
+        let deadlines = [(node.to_owned(), Instant::now() + BACK_OFF)].into();
+        let seen = probe::run(self.context, self.api, deadlines).await;
+        !seen.is_ok_and(|seen| seen.get(node) == Some(&Seen::Stale))
+    }
+
     /// Asks the control plane nodes for their last restart. Returns whether one of them runs an API server.
     pub(crate) async fn find_outage(&self) -> bool {
         let (context, clusters) = (self.context, self.context.clusters());
@@ -296,11 +309,10 @@ impl<'a> ProxySync<'a> {
             if !is_rollback
                 && !self.context.run().is_some_and(|run| run.procedure.tolerates_damage())
             {
-                return Err(Error::Failed(hinted!(
-                    "cannot move pods: {problem}";
-                    hint: "restart kube-proxy there, or the pod of the network plugin that replaces it, and run \
-                           kup-play resume"
-                )));
+                let advice = advice(self.api, stale[0], outage).await;
+                return Err(Error::Failed(
+                    hinted!("cannot move pods: {problem}"; hint: "{advice}"),
+                ));
             }
             self.report(problem);
             self.with_memory(|memory| {
@@ -358,4 +370,23 @@ impl<'a> ProxySync<'a> {
     fn with_memory<T>(&self, read: impl FnOnce(&mut Memory) -> T) -> T {
         self.context.clusters().proxies.with_memory(&self.context.access, read)
     }
+}
+
+/// Returns the remedy for a node whose proxy does not follow. A restart cannot help one that has started since the outage.
+async fn advice(api: &Api, node: &str, outage: Instant) -> String {
+    let since = Timestamp::now() - outage.elapsed();
+    let is_new_proxy = |pod: &Pod| {
+        pod.metadata.label("k8s-app") == Some("kube-proxy") && pod.started() > Some(since)
+    };
+    let pods = pod::on_node(api, node).await;
+
+    let Some(new) = pods.ok().and_then(|pods| pods.into_iter().find(is_new_proxy)) else {
+        return "restart kube-proxy there, or the pod of the network plugin that replaces it, and run kup-play resume".to_owned();
+    };
+    let line =
+        new.last_line(api).await.map(|line| format!("; its last line: {line}")).unwrap_or_default();
+    format!(
+        "the pod {} has started since, so check the ConfigMap kube-proxy before you delete the pods and resume{line}",
+        new.name()
+    )
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
+use super::crashes::crash_since;
 use super::{Baseline, Health, Reach, Survey, Unhealthy};
 use crate::{Api, ApiError, pod};
 use kup_host::version::Version;
@@ -77,6 +78,12 @@ impl Demands {
         survey.add_crashes_of_others(&pods, since, &self.changed, now);
         survey.add_finished_jobs(&pods);
         survey.add_obstacles(&pods);
+
+        let broken: Vec<_> =
+            self.compare(&survey).broken.iter().map(Unhealthy::short_name).collect();
+        let crashed =
+            pods.iter().filter(|pod| crash_since(pod, since, &self.changed, now).is_some());
+        survey.add_last_lines(api, &broken, crashed).await;
         Ok(survey)
     }
 

@@ -2,16 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use futures::future::join_all;
 use jiff::Timestamp;
 
 use super::{Pods, Survey, Unhealthy, checks};
-use crate::Pod;
 use crate::objects::workload::Kind;
 use crate::pod::Crash;
+use crate::{Api, Pod};
+
+/// Number of workloads whose logs are read.
+const QUOTED: usize = 3;
 
 /// Returns the crash of a pod, if the change that began at `since` can have caused it. `changed` has the times at which changed
 /// nodes were back in service.
-fn crash_since<'a>(
+pub(super) fn crash_since<'a>(
     pod: &'a Pod,
     since: Timestamp,
     changed: &BTreeMap<String, Timestamp>,
@@ -90,6 +94,28 @@ impl Survey {
                 is_on_probation: pods.iter().all(|pod| pod.is_available()),
                 ..Unhealthy::new(object, format!("in pod {}, {}", pod.name(), describe(crash)))
             });
+        }
+    }
+
+    /// Quotes the last line of a crashed pod for the first few of these workloads.
+    pub(super) async fn add_last_lines(
+        &mut self,
+        api: &Api,
+        workloads: &[String],
+        crashed: impl Iterator<Item = &Pod>,
+    ) {
+        let mut pods: BTreeMap<_, _> =
+            crashed.filter_map(|pod| Some((pod.workload()?, pod))).collect();
+        pods.retain(|workload, _| workloads.contains(workload));
+        let lines = join_all(pods.values().take(QUOTED).map(|pod| pod.last_line(api))).await;
+
+        for (workload, line) in pods.keys().zip(lines) {
+            let mut unhealthy = self.health.unhealthy.iter_mut();
+            if let Some(one) =
+                unhealthy.find(|one| one.pods.is_some() && one.short_name() == *workload)
+            {
+                one.causes.extend(line.map(|line| format!("its last line was: {line}")));
+            }
         }
     }
 

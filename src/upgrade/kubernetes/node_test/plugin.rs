@@ -9,13 +9,11 @@ use regex::Regex;
 use crate::objects::Object;
 use crate::objects::ObjectMeta;
 use crate::pod::detail::{ContainerStatus, Period, PodDetail};
-use crate::{Api, ApiError, Query, pod};
+use crate::{Api, ApiError, Query, log_line, pod};
 
 /// Time for a request. The kubelet of a broken node may not answer for the logs.
 const ANSWER: Duration = Duration::from_secs(10);
 const LINES: &str = "500";
-/// Number of characters of an error.
-const LENGTH: usize = 600;
 /// The level of an error in the formats of logrus, slog, zap, klog and Calico, and a panic.
 static ERROR: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r#"(?i:level"?[=:]"?(error|fatal))|^[EF]\d{4} |\[(ERROR|FATAL)\]|^panic: "#)
@@ -64,8 +62,7 @@ impl PodDetail {
         });
         match last_words.or_else(|| last_error(&log)) {
             Some(error) => {
-                let error: String = error.chars().take(LENGTH).collect();
-                format!("{namespace}/{name} {state}; its last error: {error}")
+                format!("{namespace}/{name} {state}; its last error: {}", log_line::quote(error))
             }
             None => format!("{namespace}/{name} {state}"),
         }

@@ -74,8 +74,18 @@ impl TestPod {
         image: &str,
         suffix: u32,
     ) -> Result<Result<Self, String>, ApiError> {
+        Self::create_with(api, node, pause(image), suffix).await
+    }
+
+    /// Creates a pod like [`Self::create`], with these containers and volumes.
+    pub(crate) async fn create_with(
+        api: &Api,
+        node: &Node,
+        spec: Json,
+        suffix: u32,
+    ) -> Result<Result<Self, String>, ApiError> {
         let name = format!("{NAME}-{suffix:08x}");
-        let sent = manifest(&name, node, image);
+        let sent = manifest(&name, node, spec);
         let created = match api.create(&PODS, &sent).await {
             // The answer to the first attempt was lost.
             Err(error) if error.code() == Some(409) => api.get(&*PODS.object(&name)?).await,
@@ -98,11 +108,15 @@ impl TestPod {
 
     /// Sends the pod of a node through admission as a dry run.
     pub async fn admission(api: &Api, node: &Node, image: &str) -> Verdict {
-        Verdict::from_answer(api.post_dry(&PODS, &manifest(NAME, node, image)).await)
+        Verdict::from_answer(api.post_dry(&PODS, &manifest(NAME, node, pause(image))).await)
+    }
+
+    pub(crate) async fn detail(&self, api: &Api) -> Result<Option<PodDetail>, ApiError> {
+        api.fetch_at(&*PODS.object(&self.name)?).await
     }
 
     pub async fn state(&self, api: &Api) -> Result<PodState, ApiError> {
-        let Some(pod) = api.fetch_at::<PodDetail>(&*PODS.object(&self.name)?).await? else {
+        let Some(pod) = self.detail(api).await? else {
             return Ok(PodState::Ended("it was deleted".to_owned()));
         };
         let status = &pod.status;
@@ -144,32 +158,42 @@ impl TestPod {
     }
 }
 
-fn manifest(name: &str, node: &Node, image: &str) -> Json {
+fn manifest(name: &str, node: &Node, mut spec: Json) -> Json {
+    if let Json::Object(spec) = &mut spec {
+        let placement = [
+            ("nodeName", json!(node.name())),
+            ("tolerations", json!([{"operator": "Exists"}])),
+            ("restartPolicy", json!("Never")),
+            ("terminationGracePeriodSeconds", json!(0)),
+            ("activeDeadlineSeconds", json!(3600)),
+        ];
+        spec.extend(placement.map(|(key, value)| (key.to_owned(), value)));
+    }
+
     // With a controller, a pod that a killed run has left does not stop `kubectl drain`.
     let owner = json!({"apiVersion": "v1", "kind": "Node", "controller": true,
         "name": node.name(), "uid": node.metadata.uid});
     json!({
         "apiVersion": "v1", "kind": "Pod",
         "metadata": {"name": name, "labels": {LABEL: ""}, "ownerReferences": [owner]},
-        "spec": {
-            "nodeName": node.name(),
-            "tolerations": [{"operator": "Exists"}],
-            "restartPolicy": "Never",
-            "terminationGracePeriodSeconds": 0,
-            "activeDeadlineSeconds": 3600,
-            "automountServiceAccountToken": false,
-            "enableServiceLinks": false,
-            "securityContext": {
-                "runAsNonRoot": true, "runAsUser": 65535, "seccompProfile": {"type": "RuntimeDefault"},
-            },
-            "containers": [{
-                "name": "pause", "image": image, "imagePullPolicy": "IfNotPresent",
-                "securityContext": {
-                    "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
-                    "capabilities": {"drop": ["ALL"]},
-                },
-            }],
+        "spec": spec,
+    })
+}
+
+fn pause(image: &str) -> Json {
+    json!({
+        "automountServiceAccountToken": false,
+        "enableServiceLinks": false,
+        "securityContext": {
+            "runAsNonRoot": true, "runAsUser": 65535, "seccompProfile": {"type": "RuntimeDefault"},
         },
+        "containers": [{
+            "name": "pause", "image": image, "imagePullPolicy": "IfNotPresent",
+            "securityContext": {
+                "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
+                "capabilities": {"drop": ["ALL"]},
+            },
+        }],
     })
 }
 
@@ -204,7 +228,7 @@ mod tests {
     #[test]
     fn pod_is_altered_by_a_pull_policy_but_not_by_defaults() {
         let node = Node::read(&json!({"metadata": {"name": "cp1"}})).expect("a node");
-        let sent = manifest(NAME, &node, "pause:3.10");
+        let sent = manifest(NAME, &node, pause("pause:3.10"));
         let mut stored = sent.clone();
 
         stored["spec"]["containers"][0]["terminationMessagePolicy"] = json!("File");

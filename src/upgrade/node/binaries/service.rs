@@ -24,7 +24,7 @@ pub(crate) struct Service<'a> {
 impl Service<'_> {
     /// Returns the values of a property of the unit. Most have one.
     fn properties(self, name: &str) -> Vec<String> {
-        let shown = commands::must(self.context, "systemctl", ["show", "-p", name, self.name]);
+        let shown = commands::query(self.context, "systemctl", ["show", "-p", name, self.name]);
         let shown = shown.unwrap_or_default();
         let values = shown.lines().map(|line| line.trim_start_matches(&format!("{name}=")).trim());
         values.filter(|value| !value.is_empty()).map(str::to_owned).collect()

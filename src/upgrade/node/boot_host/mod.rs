@@ -80,7 +80,6 @@ pub enum Subject {
     KernelSetting,
     Mount,
     Kernel,
-    Checkpoint,
 }
 
 impl BootHost {
@@ -91,7 +90,9 @@ impl BootHost {
 
 impl Module for BootHost {
     const DECLARATION: Declaration =
-        Declaration::new("boot_host", Repeat::Reads, Locking::None, ClusterEffect::None).internal();
+        Declaration::new("boot_host", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .probe()
+            .internal();
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let host = Host::new(Root::HOST);
@@ -109,28 +110,11 @@ impl Module for BootHost {
             Vec::from_iter(units::stopped_firewall(context)),
             Vec::from_iter(selinux::check(&host)),
             mounts::check(&host, &data),
-            checkpoints(context),
             Vec::from_iter(kernel::without_initramfs(boot, kernels::boot_time())),
             Vec::from_iter(self.gets_kernel.then(|| kernel::without_room(boot)).flatten()),
         ];
         Ok(Outcome::from_output(&Obstacles { obstacles: obstacles.concat() }))
     }
-}
-
-/// Finds the state files that the kubelet would refuse.
-fn checkpoints(context: &Context) -> Vec<Obstacle> {
-    let obstacles = kubelet::checkpoint::all(&kubelet::Settings::next(context))
-        .into_iter()
-        .filter_map(|checkpoint| {
-            let conflict = checkpoint.conflict(checkpoint.configured.as_deref())?;
-            Some(Obstacle {
-                subject: Subject::Checkpoint,
-                is_certain: true,
-                evidence: format!("{conflict}; drain the node before you delete that file"),
-                command: checkpoint.removal(),
-            })
-        });
-    obstacles.collect()
 }
 
 /// The files of a host.

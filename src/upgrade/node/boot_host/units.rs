@@ -24,7 +24,7 @@ pub(super) fn check(context: &Context, host: &Host, endpoint: &str) -> Vec<Obsta
 
 pub(super) fn stopped_firewall(context: &Context) -> Option<Obstacle> {
     let words = ["show", "--property=UnitFileState,ActiveState", "firewalld"];
-    let output = commands::run(context, "systemctl", words).ok()?.stdout;
+    let output = commands::query(context, "systemctl", words)?;
     let has = |property: &str| output.lines().any(|line| line == property);
 
     (has("UnitFileState=enabled") && has("ActiveState=inactive")).then(|| Obstacle {
@@ -39,11 +39,11 @@ pub(super) fn stopped_firewall(context: &Context) -> Option<Obstacle> {
 
 fn is_left_out(context: &Context, unit: &str) -> bool {
     let properties = format!("--property=UnitFileState,{}", STARTERS.join(","));
-    let Ok(output) = commands::run(context, "systemctl", ["show", &properties, unit]) else {
+    let Some(output) = commands::query(context, "systemctl", ["show", &properties, unit]) else {
         return false;
     };
     let value = |name: &str| {
-        let mut lines = output.stdout.lines();
+        let mut lines = output.lines();
         lines.find_map(|line| line.strip_prefix(name)?.strip_prefix('=')).unwrap_or_default()
     };
 

@@ -14,7 +14,7 @@ use crate::wait::{self, Limit};
 use kup_host::module_utils::{Failure, Progress};
 use kup_host::version::Version;
 
-const PROXY: &str = "daemonset/kube-proxy";
+pub(super) const PROXY: &str = "daemonset/kube-proxy";
 /// Time without progress after which a rollout is not waited for.
 const STALLED: Duration = Duration::from_secs(90);
 /// Attempts to replace an object that its controller changes at the same time.
@@ -29,7 +29,9 @@ pub(super) fn component(object: &Json) -> String {
 pub(super) fn documents(objects: &[Json]) -> Documents {
     let normalized = objects.iter().map(|object| {
         let component = component(object);
-        let document = document::normalize(&component, object.clone());
+        let mut object = object.clone();
+        super::proxy_hold::ignore(&mut object);
+        let document = document::normalize(&component, object);
         (component, document)
     });
     normalized.collect()
@@ -40,7 +42,7 @@ pub fn is_of_proxy(component: &str) -> bool {
     component.ends_with("/kube-proxy") || component.ends_with(":node-proxier")
 }
 
-fn read(kubectl: &Kubectl, component: &str) -> Result<Option<Json>, Failure> {
+pub(super) fn read(kubectl: &Kubectl, component: &str) -> Result<Option<Json>, Failure> {
     let text = kubectl.must(&["get", component, "--ignore-not-found", "--output=json"], None)?;
     Ok(serde_json::from_str(&text).ok())
 }

@@ -58,7 +58,8 @@ fn image(kubectl: &Kubectl) -> Option<String> {
 pub(crate) fn bundled(context: &Context, kubeadm: &Path, version: Version) -> Option<Version> {
     let version = format!("--kubernetes-version=v{version}");
     let words = ["config", "images", "list", &version];
-    let output = Process::new(kubeadm).in_context(context).args(words).run().ok()?;
+    let output =
+        Process::new(kubeadm).in_context(context).args(words).with_query_timeout().run().ok()?;
     let image = output.stdout.lines().find(|image| image.contains("/coredns"))?;
     Image::new(image.trim()).version()
 }

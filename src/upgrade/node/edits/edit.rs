@@ -12,12 +12,16 @@ use super::{ETCD, KUBELET, flags};
 use crate::etcd_flags::{self, Successor};
 use crate::tree;
 use kup_host::credentials;
+use kup_host::lists::first_names;
 use kup_host::module_utils::glob;
 
 /// Maximum length of a value that is shown.
 const SHOWN: usize = 100;
 /// Keys whose values can be secrets.
 const PRIVATE: [&str; 5] = ["data", "env", "exec", "httpHeaders", "staticPodURLHeader"];
+
+/// Words in the keys of a file whose values can be secrets.
+const SECRET: [&str; 4] = ["key", "password", "secret", "token"];
 
 /// A value that a component's document has, or lacks.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -190,6 +194,30 @@ impl Edit {
         format!("{}:{}", self.component, self.name())
     }
 
+    /// Describes how a file in a ConfigMap differs from its present text, by the lines that only one of them has.
+    pub fn changed_lines(&self, present: &Self) -> Option<String> {
+        let is_file = self.component.starts_with("configmap/") && self.path.first()? == "data";
+        let [new, old] =
+            [self, present].map(|edit| edit.value.as_ref()?.as_str().filter(|_| is_file));
+        let (new, old) = new.zip(old)?;
+
+        let only_in = |text: &str, other: &str| {
+            let own = text.lines().filter(|line| !other.lines().any(|known| known == *line));
+            let shown = own.map(str::trim).map(|line| match line.split_once([':', ' ']) {
+                Some((key, _))
+                    if line.len() > SHOWN || SECRET.iter().any(|word| key.contains(word)) =>
+                {
+                    key
+                }
+                _ => line,
+            });
+            let shown: Vec<_> = shown.map(|line| format!("'{line}'")).collect();
+            if shown.is_empty() { "no such line".to_owned() } else { first_names(&shown, 3) }
+        };
+        let text = format!("{}: {} (now {})", self.name(), only_in(new, old), only_in(old, new));
+        Some(credentials::hide(&text).into_owned())
+    }
+
     /// Returns whether a pattern in `drop_edits` matches it. `COMPONENT:ports` matches each port.
     pub fn matches(&self, pattern: &str) -> bool {
         glob::matches(pattern, &self.id())
@@ -273,6 +301,22 @@ mod tests {
         let shown: Vec<_> = edits.iter().map(Edit::to_string).collect();
         assert_eq!(shown, [r#"ports.2381/TCP: {"name":"metrics","containerPort":2381}"#]);
         assert!(edits[0].matches("etcd:ports"));
+    }
+
+    #[test]
+    fn changed_file_is_shown_as_its_lines() {
+        let file = |text: &str| Edit {
+            component: "configmap/kube-proxy".to_owned(),
+            path: ["data", "kubeconfig.conf"].map(str::to_owned).to_vec(),
+            value: Some(json!(format!("kind: Config\n  {text}"))),
+        };
+
+        let shown = file("server: new\ntoken: hunter2").changed_lines(&file("server: old"));
+
+        assert_eq!(
+            shown.as_deref(),
+            Some("data.kubeconfig.conf: 'server: new', 'token' (now 'server: old')")
+        );
     }
 
     #[test]

@@ -21,6 +21,7 @@ use crate::layout::Root;
 use crate::proxy::Proxy;
 use crate::releases::{self, PRINTS_ADDONS, PRINTS_WITH_CONFIG};
 use crate::static_pod::Manifest;
+use crate::static_pod::proxy;
 use crate::{kubelet, tree};
 use kup_host::module_utils::files::cannot;
 use kup_host::module_utils::memo::Memo;
@@ -115,7 +116,8 @@ impl<'a> Renderer<'a> {
     /// Returns the feature gates in a `ClusterConfiguration` that this kubeadm does not know. Its upgrade ignores them, but
     /// the phases of `init` refuse them.
     pub fn unknown_gates(&self, cluster: &Json) -> Vec<String> {
-        let read_help = || Process::new(&self.program).args(["init", "--help"]).run();
+        let read_help =
+            || Process::new(&self.program).args(["init", "--help"]).timeout(TIMEOUT).run();
         let is_unknown = |gate: &&String| {
             let help = self.help.get_or_init(|| read_help().unwrap_or_default().stdout);
             !help.split_whitespace().any(|word| word.strip_suffix("=true|false") == Some(gate))
@@ -414,13 +416,14 @@ impl Node {
             Some((flag(live, API_SERVER, "advertise-address")?, port.unwrap_or(6443)))
         };
         let resolved = ["is-active", "--quiet", "systemd-resolved"];
-        let resolved = Process::new("systemctl").args(resolved).in_context(context).run();
+        let resolved =
+            Process::new("systemctl").args(resolved).in_context(context).with_query_timeout().run();
         Self {
             name: kubelet::node_name(flag(live, ETCD, "name").as_deref()),
             endpoint: annotated().or_else(flagged),
             has_etcd: live.contains_key(ETCD),
             runtime: kubelet::runtime::endpoint_or_default(),
-            proxy: Proxy::read(context, Root::HOST),
+            proxy: proxy::in_use(context, Root::HOST),
             has_resolved: resolved.is_ok_and(|output| output.success()),
         }
     }

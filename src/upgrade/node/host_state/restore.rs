@@ -13,7 +13,7 @@ use super::{HostState, Part, Undone, archive, encryption, files, previous};
 use crate::changes::{self, Store};
 use crate::layout::{self, Root, STOPPED_MANIFESTS};
 use crate::node_files::create_private_directory;
-use crate::static_pod::{self, outage};
+use crate::static_pod::{self, outage, overdue};
 use kup_host::module_utils::args::{self, HostPath};
 use kup_host::module_utils::files::{cannot, write_private};
 use kup_host::module_utils::{Context, Diff, Failure, Outcome, packages};
@@ -36,7 +36,8 @@ impl HostState {
             let run = || restore.run(record, &self.parts);
             let outcome = match self.parts.contains(&Part::Manifests) && !context.check {
                 true => {
-                    let (restored, outage) = outage::replace_manifests(self.shorten_outages.0, run);
+                    let replace = || outage::replace_manifests(self.shorten_outages.0, run);
+                    let (restored, outage) = overdue::follow(&context.progress, replace);
                     restored?.with_milestones(outage)
                 }
                 false => run()?,

@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use kup_host::module_utils::{Context, commands, packages, processes};
+use crate::proxy;
+use kup_host::module_utils::process::{Output, Process};
+use kup_host::module_utils::{Context, Failure, commands, packages, processes};
 
 pub(crate) const CONFIGURATION: &str = "/etc/containerd/config.toml";
 /// Settings that containerd 2 does not have.
@@ -59,7 +61,7 @@ impl Usage {
 
 /// Returns the version of the installed program.
 pub(crate) fn version(context: &Context) -> Option<String> {
-    let output = commands::must(context, "containerd", ["--version"]).ok()?;
+    let output = commands::query(context, "containerd", ["--version"])?;
     Some(output.split_whitespace().nth(2)?.trim_start_matches('v').to_owned())
 }
 
@@ -107,11 +109,15 @@ impl Containerd {
             return Some(Self(dump.clone()));
         }
 
-        let dump =
-            commands::command(context, "containerd").ok()?.args(["config", "dump"]).run().ok()?;
+        let dump = Self::dump(commands::command(context, "containerd").ok()?).ok()?;
         *last =
             (dump.success() && !source.processes.is_empty()).then(|| (source, dump.stdout.clone()));
         Some(Self(dump.stdout))
+    }
+
+    /// Lets a containerd read its configuration, and print it with the defaults.
+    pub(crate) fn dump(containerd: Process) -> Result<Output, Failure> {
+        containerd.args(["config", "dump"]).with_query_timeout().run()
     }
 
     /// Returns the values of a key, in any section.
@@ -189,9 +195,8 @@ impl Containerd {
 
 fn runs_without_proxy() -> bool {
     let process = processes::outside_of_containers("containerd").next();
-    let environment = process.and_then(|id| fs::read(format!("/proc/{id}/environ")).ok());
-    environment.is_some_and(|variables| {
-        !String::from_utf8_lossy(&variables).to_lowercase().contains("_proxy=")
+    process.is_some_and(|process| {
+        processes::environment(process).keys().all(|name| !proxy::is_of_proxy(name))
     })
 }
 

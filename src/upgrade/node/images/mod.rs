@@ -1,5 +1,6 @@
 //! Images in the container runtime.
 
+pub(crate) mod availability;
 pub(crate) mod containerd;
 pub(crate) mod crio;
 pub(crate) mod pull;

@@ -2,11 +2,11 @@
 
 use super::Kubeadm;
 use crate::edits::record::Record;
-use crate::edits::{Edit, addons};
+use crate::edits::{Edit, addons, proxy_hold};
 use crate::kubectl::Kubectl;
 use crate::layout::Root;
-use crate::proxy::Proxy;
 use crate::releases::PHASES_SINCE;
+use crate::static_pod::proxy;
 use kup_host::module_utils::{Context, Failure};
 use kup_host::version::Version;
 
@@ -25,6 +25,8 @@ pub(super) struct Finished {
     pub changed: bool,
     /// Whether the upgrade of CoreDNS is still due.
     pub holds_coredns: bool,
+    /// Whether the rollout of kube-proxy is held after its first pod.
+    pub holds_proxy: bool,
 }
 
 impl Addons<'_> {
@@ -38,7 +40,7 @@ impl Addons<'_> {
         let would_change = |record: &Record| {
             let is_managed = record.configuration.cluster.has_proxy();
             record.has_edited_proxy()
-                || is_managed && Proxy::read(self.context, self.root).is_passed()
+                || is_managed && proxy::in_use(self.context, self.root).is_passed()
         };
         self.are_deferred() && self.record.is_some_and(would_change)
     }
@@ -58,16 +60,22 @@ impl Addons<'_> {
             self.upgrade("kube-proxy")?;
             changed |= addons::restore(&kubectl, edits)?;
         }
+        let holds_coredns = is_due && self.module.hold_coredns.0;
+        if holds_coredns && self.module.hold_proxy.0 && proxy_hold::begin(&kubectl)? {
+            return Ok(Finished { changed, holds_coredns, holds_proxy: true });
+        }
+
+        // An earlier run can have held it.
+        changed |= is_due && proxy_hold::end(&kubectl)?;
         if !is_due || self.module.leaves_coredns {
-            return Ok(Finished { changed, holds_coredns: false });
+            return Ok(Finished { changed, ..Finished::default() });
         }
 
         addons::await_proxy(&kubectl, &self.context.progress);
-        let holds_coredns = self.module.hold_coredns.0;
         if !holds_coredns {
             changed |= self.upgrade_coredns()?;
         }
-        Ok(Finished { changed, holds_coredns })
+        Ok(Finished { changed, holds_coredns, holds_proxy: false })
     }
 
     /// Upgrades CoreDNS, and keeps its edits. Returns whether it had lost one.

@@ -73,9 +73,9 @@ pub(super) fn with_cause(mut failure: Failure, causes: &Causes) -> Failure {
         return failure;
     };
 
-    failure.msg += &format!(": {}", cause.line);
+    failure.msg += &format!(": {}\nhint: fix that, and resume the run", cause.line);
     if cause.log.len() > 1 {
-        failure.msg += &format!("\nlast lines of its log:\n{}", cause.log.join("\n"));
+        failure.msg += "; -v shows the last lines of its log";
     }
     failure.with("log", cause.log.clone())
 }
@@ -203,7 +203,8 @@ mod tests {
         let causes = Causes::from([("etcd", Cause::new("no mirror pod".to_owned()))]);
 
         let timeout = "error: timed out waiting";
-        assert!(with_cause(failure(timeout), &causes).msg.ends_with("come up: no mirror pod"));
+        let known = with_cause(failure(timeout), &causes).msg;
+        assert!(known.ends_with("come up: no mirror pod\nhint: fix that, and resume the run"));
         assert!(with_cause(failure(timeout), &Causes::new()).msg.ends_with(timeout));
         let other = with_cause(failure("error: no client"), &causes).msg;
         assert!(other.ends_with("no client\nwhile kubeadm waited for the new etcd: no mirror pod"));

@@ -32,12 +32,12 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::changes;
-use super::edits::coredns;
 use super::edits::record::Record;
+use super::edits::{self, coredns};
 use super::emulation::Step;
 use super::kubectl::Kubectl;
-use super::proxy::Proxy;
 use crate::layout::{self, Root};
+use crate::static_pod::proxy;
 use addons::Finished;
 use kup_host::module_utils::args::{self, Flag, Number, Text, TextList};
 pub(super) use kup_host::module_utils::preflight;
@@ -55,7 +55,7 @@ use state::ControlPlane;
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Kubeadm {
-    /// Command to run: `version`, `plan`, `diff`, `apply`, `node`, `coredns`, `kubeconfig` or `certs`.
+    /// Command to run: `version`, `plan`, `diff`, `apply`, `node`, `proxy`, `coredns`, `kubeconfig` or `certs`.
     command: Command,
     /// Kubernetes version to upgrade to, with or without a leading `v`. Required for `apply`, `node`, `coredns` and
     /// `kubeconfig`.
@@ -82,6 +82,9 @@ pub(super) struct Kubeadm {
     /// without `config`. Default: `false`.
     #[serde(default)]
     hold_coredns: Flag,
+    /// With `hold_coredns`, replace only one pod of kube-proxy, and leave the others to the command `proxy`. Default: `false`.
+    #[serde(default)]
+    hold_proxy: Flag,
     /// Step of an upgrade in two steps, for which `keep_edits` has prepared the cluster's configuration. `soak` leaves etcd
     /// and the add-ons alone; `finish` runs kubeadm again while a component emulates a version. Default: `whole`.
     #[serde(default)]
@@ -135,6 +138,8 @@ enum Command {
     Apply,
     /// Upgrades another control plane, or the kubelet configuration of a worker.
     Node,
+    /// Continues a rollout of kube-proxy that was held after its first pod, and waits for it.
+    Proxy,
     /// Completes an upgrade that has held CoreDNS back.
     Coredns,
     /// Completes an upgrade that had `restart_kubelet: false`. Run it on a drained control plane node.
@@ -179,7 +184,13 @@ impl Module for Kubeadm {
             Command::Certs => self.certs(context),
             Command::Apply => phases::record(context, |context| self.apply(context)),
             Command::Node => phases::record(context, |context| self.node(context)),
-            Command::Coredns if context.check => Ok(Outcome::default()),
+            Command::Proxy | Command::Coredns if context.check => Ok(Outcome::default()),
+            Command::Proxy => {
+                let kubectl = Kubectl::new(context, &self.kubeconfig);
+                let changed = edits::proxy_hold::end(&kubectl)?;
+                edits::addons::await_proxy(&kubectl, &context.progress);
+                Ok(Outcome::changed(changed))
+            }
             Command::Coredns => Safeguard::new(context, &self, self.target()?)?
                 .release_coredns()
                 .map(Outcome::changed),
@@ -196,7 +207,9 @@ impl Kubeadm {
             Command::Apply | Command::Node if situation.is_control_plane => {
                 &[Baseline, Trial, Edits, Record, Gate]
             }
-            Command::Apply | Command::Node | Command::Coredns => &[Baseline, Edits],
+            Command::Apply | Command::Node | Command::Proxy | Command::Coredns => {
+                &[Baseline, Edits]
+            }
             Command::Kubeconfig => return Protection::DRAINED.to_vec(),
             Command::Version | Command::Plan | Command::Diff | Command::Certs => return Vec::new(),
         };
@@ -233,10 +246,10 @@ impl Kubeadm {
         if context.check {
             return Ok(Outcome::default());
         }
-        let Finished { changed, holds_coredns } =
+        let Finished { changed, holds_coredns, holds_proxy } =
             Safeguard::new(context, self, target)?.finish()?;
         changes::files::complete(target)?;
-        Ok(Outcome::changed(changed).with_output(&results::Held { holds_coredns }))
+        Ok(Outcome::changed(changed).with_output(&results::Held { holds_coredns, holds_proxy }))
     }
 
     fn upgrades_addons(&self) -> bool {
@@ -253,7 +266,7 @@ impl Kubeadm {
     fn process(&self, context: &Context, words: &[String]) -> Process {
         let seconds = u64::try_from(self.timeout.0).unwrap_or(u64::MAX);
         let process = Process::new("kubeadm").in_context(context).args(words);
-        Proxy::read(context, Root::HOST).limit(process).timeout(Duration::from_secs(seconds))
+        proxy::for_kubeadm(context).limit(process).timeout(Duration::from_secs(seconds))
     }
 
     /// Runs kubeadm until its preflight checks have a lasting result.

@@ -10,10 +10,10 @@ use super::state::{self, ControlPlane};
 use super::{kubeconfig, plan};
 use crate::edits::{coredns, render};
 use crate::kubelet;
-use crate::layout::{self, Root};
+use crate::layout;
 use crate::new_kubeadm::Packages;
-use crate::proxy::Proxy;
 use crate::releases::PHASES_SINCE;
+use crate::static_pod::proxy;
 use kup_host::module_utils::files::cannot;
 use kup_host::module_utils::preflight;
 use kup_host::module_utils::process::{Output, Process};
@@ -88,7 +88,7 @@ impl Module for PreflightHost {
         fs::create_dir_all(scratch).map_err(|error| cannot("create", scratch, &error))?;
         let process = Process::new(kubeadm.path()).args(words).in_context(context).timeout(TIMEOUT);
         let process = process.env("KUBEADM_UPGRADE_DRYRUN_DIR", scratch.display().to_string());
-        let output = Proxy::read(context, Root::HOST).limit(process).run()?;
+        let output = proxy::for_kubeadm(context).limit(process).run()?;
         Ok(Outcome::from_output(&Checked {
             refusals: refusals(&output, kubelet::Settings::running().fail_cgroup_v1())?,
         }))

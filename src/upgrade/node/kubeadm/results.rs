@@ -56,6 +56,8 @@ pub(super) struct Kubelet {
 pub(super) struct Held {
     /// For `apply` and `node`: whether the command `coredns` has to follow.
     pub holds_coredns: bool,
+    /// For `apply` and `node`: whether the command `proxy` has to come before it.
+    pub holds_proxy: bool,
 }
 
 #[derive(Serialize, JsonSchema)]

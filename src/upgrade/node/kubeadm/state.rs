@@ -7,9 +7,9 @@ use std::path::Path;
 use crate::cluster_configuration::ClusterConfiguration;
 use crate::edits::coredns;
 use crate::image::Image;
+use crate::kubectl::Kubectl;
 use crate::static_pod::Manifest;
 use crate::{emulation, layout};
-use kup_host::module_utils::process::Process;
 use kup_host::module_utils::{Context, Failure, hinted};
 use kup_host::version::Version;
 
@@ -77,14 +77,9 @@ pub(super) fn cluster_version(
     with_addons: bool,
 ) -> Option<Version> {
     let get = |words: &[&str]| {
-        Process::new("kubectl")
-            .in_context(context)
-            .args(["--kubeconfig", kubeconfig, "-n", "kube-system", "--request-timeout=10s", "get"])
-            .args(words)
-            .run()
-            .ok()
-            .filter(kup_host::module_utils::process::Output::success)
-            .map(|output| output.stdout)
+        let output =
+            Kubectl::new(context, kubeconfig).run(&[&["get"], words].concat(), None).ok()?;
+        output.success().then_some(output.stdout)
     };
     let configuration =
         get(&["configmap", "kubeadm-config", "-o", "jsonpath={.data.ClusterConfiguration}"])?;

@@ -58,7 +58,7 @@ impl Kubeadm {
         let upgraded = changes::files::record(target, || {
             kubelet::runtime::store_for(program)?;
             let kubectl = Kubectl::new(context, &self.kubeconfig);
-            let output = revival::after_failure(&kubectl, || {
+            let output = revival::after_failure(&context.progress, &kubectl, || {
                 safeguard.run(|| {
                     let ((output, measured), causes) =
                         progress::follow(Root::HOST, &context.progress, &kubectl, || {
@@ -72,12 +72,12 @@ impl Kubeadm {
             })?;
             Ok((output, safeguard.finish()?))
         });
-        let (output, Finished { changed: has_changed_addons, holds_coredns }) =
+        let (output, Finished { changed: has_changed_addons, holds_coredns, holds_proxy }) =
             upgraded.map_err(|failure: Failure| failure.with_milestones(outage.clone()))?;
         let after = state::files();
         let begun = (before != after).then_some(Milestone::Begun);
         let mut outcome = Outcome::changed(before != after || has_changed_addons)
-            .with_output(&Held { holds_coredns })
+            .with_output(&Held { holds_coredns, holds_proxy })
             .with_milestones(begun.into_iter().chain(outage));
         if let Some(warning) = safeguard.warning {
             outcome = outcome.with("warnings", vec![warning]);

@@ -16,6 +16,7 @@ crate::partial::structs! {
         #[serde(rename = "clusterDNS")]
         pub cluster_dns: Vec<String>,
         pub cluster_domain: Option<String>,
+        pub resolv_conf: Option<String>,
         pub container_runtime_endpoint: String,
         pub static_pod_path: Option<String>,
         pub pod_logs_dir: Option<PathBuf>,

@@ -3,6 +3,7 @@
 pub(crate) mod checkpoint;
 mod configuration;
 pub(crate) mod dns;
+pub(crate) mod dry_start;
 pub(crate) mod eviction;
 pub(crate) mod flags_file;
 pub(crate) mod options;
@@ -112,7 +113,7 @@ pub(crate) fn version(context: &Context) -> Result<Option<Version>, Failure> {
 /// Returns whether a restart lets the kubelet start a replaced static pod earlier.
 pub(crate) fn delays_pods() -> bool {
     let version = || {
-        let output = Process::new(program()?).arg("--version").run().ok()?;
+        let output = Process::new(program()?).arg("--version").with_query_timeout().run().ok()?;
         Version::parse(output.stdout.split_whitespace().last()?)
     };
     version().is_some_and(|version| version.minor >= DELAYS_PODS)

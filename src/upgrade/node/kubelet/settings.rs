@@ -48,7 +48,7 @@ impl Settings {
     }
 
     /// Returns its configuration file, and then the drop-ins in the order in which the kubelet merges them.
-    pub(super) fn files(&self) -> Vec<PathBuf> {
+    pub(crate) fn files(&self) -> Vec<PathBuf> {
         let own = flags::last_value(&self.arguments, "config").unwrap_or(KUBELET_CONFIGURATION);
         let pattern = flags::last_value(&self.arguments, "config-dir")
             .map(|directory| Path::new(directory).join("*.conf"));
@@ -67,6 +67,35 @@ impl Settings {
             }
         }
         partial::from_json(&merged)
+    }
+
+    /// Returns the value of a flag, or else that of its field in the files.
+    fn flag_or(
+        &self,
+        flag: &str,
+        field: impl FnOnce(Configuration) -> Option<String>,
+    ) -> Option<String> {
+        let of_flag = flags::last_value(&self.arguments, flag).map(str::to_owned);
+        of_flag.or_else(|| field(self.configuration()))
+    }
+
+    pub(crate) fn cgroup_driver(&self) -> Option<String> {
+        self.flag_or("cgroup-driver", |files| files.cgroup_driver)
+    }
+
+    pub(crate) fn resolv_conf(&self) -> Option<String> {
+        self.flag_or("resolv-conf", |files| files.resolv_conf)
+    }
+
+    pub(crate) fn static_pod_path(&self) -> Option<String> {
+        self.flag_or("pod-manifest-path", |files| files.static_pod_path)
+    }
+
+    /// Returns the address of the container runtime, unless the kubelet uses its default.
+    pub(crate) fn runtime_endpoint(&self) -> Option<String> {
+        let endpoint = self
+            .flag_or("container-runtime-endpoint", |files| Some(files.container_runtime_endpoint));
+        endpoint.filter(|endpoint| !endpoint.is_empty())
     }
 
     /// Returns whether the kubelet refuses to start with swap.

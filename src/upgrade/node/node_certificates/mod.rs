@@ -19,6 +19,7 @@ use super::edits::record::{self, CERTIFICATES};
 pub use super::pki::FIELDS;
 use crate::layout::Root;
 use crate::pki::Signer;
+use crate::static_pod::overdue;
 pub use kubelet::{Identity, KubeletHost, Signed};
 use kup_host::format::Format;
 use kup_host::module_utils::args::{Number, Text};
@@ -151,7 +152,7 @@ impl Module for NodeCertificates {
             }
             State::Served => {
                 let seconds = self.timeout.map_or(300, |it| it.0.try_into().unwrap_or(0));
-                restart::run(Duration::from_secs(seconds))
+                overdue::follow(&context.progress, || restart::run(Duration::from_secs(seconds)))
             }
             State::Restored => {
                 let files = saved()?;

@@ -1,9 +1,10 @@
 //! `node_probe`: the parts of the checks of a node that only its host can answer.
 
 mod network;
+mod resolver;
 
 use std::fs;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -11,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::network::{Answers, Streak, Streaks, Targets};
+pub use self::resolver::Resolver;
 use super::kubelet::dns::ClusterDns;
 use super::layout::{API_SERVER, ETCD, Root};
 use super::room::{Disk, Watched};
@@ -54,6 +56,10 @@ enum Question {
     },
     /// One lookup from there.
     Lookup,
+    /// With the UIDs of CoreDNS's pods on the node.
+    Resolver(Vec<String>),
+    /// Whether one of these name servers answers the host.
+    NameServers(Vec<IpAddr>),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -154,6 +160,14 @@ impl NodeProbe {
         Call::new(&Self { question: Question::Lookup })
     }
 
+    pub fn resolver(pod_uids: Vec<String>) -> Call<Resolver> {
+        Call::new(&Self { question: Question::Resolver(pod_uids) })
+    }
+
+    pub fn name_servers(servers: Vec<IpAddr>) -> Call<Connection> {
+        Call::new(&Self { question: Question::NameServers(servers) })
+    }
+
     pub fn connection(address: SocketAddr) -> Call<Connection> {
         Call::new(&Self { question: Question::Connection(address) })
     }
@@ -162,6 +176,7 @@ impl NodeProbe {
 impl Module for NodeProbe {
     const DECLARATION: Declaration =
         Declaration::new("node_probe", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .probe()
             .internal();
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
@@ -196,6 +211,12 @@ impl Module for NodeProbe {
             )),
             Question::Lookup => Outcome::from_output(&Lookup {
                 is_resolved: ClusterDns::read().map(|dns| network::resolves(&dns)),
+            }),
+            Question::Resolver(pod_uids) => {
+                Outcome::from_output(&resolver::read(context, &pod_uids))
+            }
+            Question::NameServers(servers) => Outcome::from_output(&Connection {
+                is_connected: servers.into_iter().any(network::answers),
             }),
             Question::Connection(address) => {
                 Outcome::from_output(&Connection { is_connected: network::connects(address) })

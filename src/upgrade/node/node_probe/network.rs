@@ -81,6 +81,13 @@ pub(super) fn resolves(dns: &ClusterDns) -> bool {
     resolve_on_host(dns).or_else(|_| resolve_on_host(dns)).is_ok()
 }
 
+/// Returns whether a name server gives any answer in two tries, even that it does not know the name.
+pub(super) fn answers(server: IpAddr) -> bool {
+    let has_answered = |error: io::Error| error.kind() == io::ErrorKind::NotFound;
+    (0..2)
+        .any(|_| ask(SocketAddr::new(server, DNS_PORT), "localhost").err().is_none_or(has_answered))
+}
+
 fn resolve_on_host(ClusterDns { server, domain }: &ClusterDns) -> Result<(), String> {
     resolve_at(SocketAddr::new(*server, DNS_PORT), &format!("svc.{domain}"))
 }
@@ -118,7 +125,7 @@ fn joined<T>(thread: ScopedJoinHandle<'_, Result<T, String>>) -> Result<T, Strin
 }
 
 /// Returns the network namespace of a pod, and the content of its resolv.conf.
-fn find_pod(uid: &str) -> Option<(File, Vec<u8>)> {
+pub(super) fn find_pod(uid: &str) -> Option<(File, Vec<u8>)> {
     let network = |process: &str| format!("/proc/{process}/ns/net");
     let own = fs::read_link(network("self")).ok()?;
     // systemd's slices have underscores.
@@ -185,7 +192,10 @@ fn ask(server: SocketAddr, name: &str) -> io::Result<()> {
     let length = socket.recv(&mut buffer)?;
     let reply = Packet::parse(&buffer[..length]).map_err(io::Error::other)?;
     match reply.answers.is_empty() {
-        true => Err(io::Error::other(format!("the answer has no address ({:?})", reply.rcode()))),
+        true => Err(io::Error::new(
+            io::ErrorKind::NotFound,
+            format!("the answer has no address ({:?})", reply.rcode()),
+        )),
         false => Ok(()),
     }
 }

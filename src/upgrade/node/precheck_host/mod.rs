@@ -23,7 +23,7 @@ use kup_host::module_utils::args::Text;
 use kup_host::module_utils::programs::{Settings, Source};
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
-    processes, tasks,
+    mounts, processes, tasks,
 };
 
 pub use super::kubelet::checkpoint::{Checkpoint, Manager, Override};
@@ -58,6 +58,7 @@ impl Module for PrecheckHost {
         Declaration::new("precheck_host", Repeat::Reads, Locking::None, ClusterEffect::None).step();
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        mounts::check(&self.backup_folder)?;
         let begun = Instant::now();
         let clock = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0.0, |t| t.as_secs_f64());
         let mut unread = Vec::new();
@@ -69,7 +70,7 @@ impl Module for PrecheckHost {
             || packages::collect(context, version, repository, &self.backup_folder),
             || {
                 (
-                    etcd::status(context, Root::HOST),
+                    etcd::patient_status(context, Root::HOST),
                     chain::links(Root::HOST),
                     super::host_state::versions(&self.backup_folder, context),
                 )
@@ -93,7 +94,7 @@ impl Module for PrecheckHost {
             versions: versions.ok(),
             clock,
             node: kubelet::registered_name(),
-            swap: system::swap(),
+            swap: crate::mount_table::swap(),
             fail_swap_on: settings.fail_swap_on(),
             cgroup_v1: !Path::new("/sys/fs/cgroup/cgroup.controllers").exists(),
             fail_cgroup_v1: settings.fail_cgroup_v1(),

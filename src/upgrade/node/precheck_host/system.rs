@@ -11,19 +11,6 @@ use crate::kubeconfig::Kubeconfig;
 use crate::object::Object;
 use crate::{kubelet, layout};
 
-/// Returns the active swap devices and files, from the first column of `/proc/swaps`.
-pub(super) fn swap() -> Vec<String> {
-    swaps(&fs::read_to_string("/proc/swaps").unwrap_or_default())
-}
-
-fn swaps(text: &str) -> Vec<String> {
-    text.lines()
-        .skip(1)
-        .filter_map(|line| line.split_whitespace().next())
-        .map(str::to_owned)
-        .collect()
-}
-
 /// Returns the server in the kubelet's kubeconfig.
 pub(super) fn kubelet_server() -> Option<String> {
     Kubeconfig::server(Path::new(layout::KUBELET_CONF))
@@ -113,13 +100,6 @@ fn pod_name(text: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn swaps_returns_active_devices() {
-        let text = "Filename Type Size Used Priority\n/dev/sda2 partition 1048572 0 -2\n";
-        assert_eq!(swaps(text), ["/dev/sda2"]);
-        assert!(swaps("Filename Type Size Used Priority\n").is_empty());
-    }
 
     #[test]
     fn manifests_exclude_hidden_files() {

@@ -22,7 +22,7 @@ use super::edits::survey::running_version;
 use super::edits::{self, Edit, file};
 use super::layout::{self, API_SERVER};
 use super::signal;
-use super::static_pod::{Component, component, outage};
+use super::static_pod::{Component, component, outage, overdue};
 use crate::layout::Root;
 pub use change::Change;
 use kup_host::format::Format;
@@ -112,7 +112,7 @@ impl Module for SettingsHost {
             State::Applied => self.apply(context, unstored),
             State::Restored => {
                 let files: Vec<_> = unstored.files.clone().into_iter().collect();
-                self.write(&files, &unstored, |_| SystemTime::UNIX_EPOCH)
+                self.write(context, &files, &unstored, |_| SystemTime::UNIX_EPOCH)
             }
             State::Completed => record::remove(Root::HOST, SETTINGS).map(|()| Outcome::default()),
         }
@@ -180,18 +180,19 @@ impl SettingsHost {
             }
         }
         record::write(Root::HOST, SETTINGS, &unstored)?;
-        self.write(&files, &unstored, |path| component::modified(path))
+        self.write(context, &files, &unstored, |path| component::modified(path))
     }
 
     /// Writes files, and waits for the components of all files of the plan, also those that an interrupted task has written.
     /// `since` returns the time after which the component of a manifest must have started.
     fn write(
         &self,
+        context: &Context,
         files: &[(PathBuf, String)],
         unstored: &Unstored,
         since: impl Fn(&Path) -> SystemTime,
     ) -> Result<Outcome, Failure> {
-        let (written, outage) = outage::follow(self.shorten, || {
+        let write = || {
             replace(files)?;
             let manifest = |it: &Component| PathBuf::from(layout::manifest(it.name));
             let components = Component::all(Root::HOST).into_iter();
@@ -207,7 +208,9 @@ impl SettingsHost {
                 component.wait(since, Duration::from_secs(self.timeout))?;
             }
             names::wait(unstored.files.keys())
-        });
+        };
+        let (written, outage) =
+            overdue::follow(&context.progress, || outage::follow(self.shorten, write));
         written.map_err(|failure| Failure { changed: true, ..failure })?;
         Ok(Outcome::changed(!unstored.files.is_empty()).with_milestones(outage))
     }

@@ -8,6 +8,7 @@
 //! | run another image | [`set_image`] |
 //! | replace a manifest, or let kubeadm do that | [`outage`] |
 //! | measure how long the API is away | [`downtime`] |
+//! | tell the user that it is away for too long | [`overdue`] |
 //! | wait until a new process is healthy | [`Component::wait`] |
 //! | find out why a new pod does not come up | [`chain`] |
 
@@ -21,7 +22,9 @@ mod kube_vip;
 pub(crate) mod logs;
 mod manifest;
 pub(crate) mod outage;
+pub(crate) mod overdue;
 mod process;
+pub(crate) mod proxy;
 mod readiness;
 pub(crate) mod restore_mark;
 pub(crate) mod revival;
@@ -45,7 +48,7 @@ fn running_path(root: Root, name: &str) -> PathBuf {
 }
 
 fn stopped_path(root: Root, name: &str) -> PathBuf {
-    root.path(layout::STOPPED_MANIFESTS).join(format!("{name}.yaml"))
+    root.path(&layout::stopped_manifest(name))
 }
 
 /// Returns the path of a component's manifest, even if its pod is stopped.

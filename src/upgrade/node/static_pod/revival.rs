@@ -6,12 +6,12 @@ use std::time::{Duration, Instant, SystemTime};
 
 use super::readiness::Probe;
 use super::readiness::TIME_TO_START;
-use super::{Component, Manifest, downtime};
+use super::{Component, Manifest, downtime, overdue};
 use crate::kubectl::Kubectl;
 use crate::kubelet;
 use crate::layout::{self, API_SERVER, ETCD, Root};
 use crate::wait::{self, Limit};
-use kup_host::module_utils::{Failure, Milestone, connections};
+use kup_host::module_utils::{Failure, Milestone, Progress, connections};
 
 const PAUSE: Duration = Duration::from_millis(500);
 /// Time in which the kubelet stops a pod whose manifest has changed.
@@ -21,6 +21,7 @@ const TIME_TO_LEAD: Duration = Duration::from_secs(100);
 
 /// Runs an upgrade. If it fails, waits until the API server of this host answers, and adds the result to the message.
 pub(crate) fn after_failure<T>(
+    progress: &Progress,
     kubectl: &Kubectl,
     upgrade: impl FnOnce() -> Result<T, Failure>,
 ) -> Result<T, Failure> {
@@ -33,14 +34,15 @@ pub(crate) fn after_failure<T>(
         || if can_probe { probe.is_ready() } else { connections::is_listening(probe.port) };
 
     let began = SystemTime::now();
-    upgrade().map_err(|failure| {
+    let revive = |failure| {
         wait::until(Limit::new(TIME_TO_STOP, PAUSE), || !is_stopping(began));
         let failure = revive(failure, answers, kubelet::restart, TIME_TO_START);
         if failure.changed && answers() {
             wait_for_leaders(kubectl);
         }
         failure
-    })
+    };
+    overdue::follow(progress, || upgrade().map_err(revive))
 }
 
 /// Waits until the scheduler and the controller manager renew their leases. kubeadm's next health check needs both.

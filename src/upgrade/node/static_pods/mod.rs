@@ -143,7 +143,11 @@ impl StaticPods {
 }
 
 fn timeout_failure(name: &str, state: State, seconds: u64, context: &Context) -> Failure {
-    let asked = Process::new("systemctl").args(["is-active", "kubelet"]).in_context(context).run();
+    let asked = Process::new("systemctl")
+        .args(["is-active", "kubelet"])
+        .in_context(context)
+        .with_query_timeout()
+        .run();
     let kubelet = asked.map(|output| output.stdout.trim().to_owned()).unwrap_or_default();
     let what = match state {
         State::Stopped => "is still running",

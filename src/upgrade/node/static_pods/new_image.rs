@@ -26,9 +26,11 @@ impl NewImage<'_> {
         };
 
         let (result, outage) = outage::follow(self.shorten, || {
-            revival::after_failure(&Kubectl::new(context, layout::ADMIN_CONF), || {
-                self.replace(context, &previous)
-            })
+            revival::after_failure(
+                &context.progress,
+                &Kubectl::new(context, layout::ADMIN_CONF),
+                || self.replace(context, &previous),
+            )
         });
         match result {
             Ok(()) => Ok(outage),

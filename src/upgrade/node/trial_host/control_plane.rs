@@ -11,7 +11,8 @@ use super::manifest::{Component, Flags, isolate_apiserver, isolate_etcd};
 use super::preparation::{self, Preparation};
 use super::restore::Restore;
 use super::root::{Root, Running, must};
-use super::{Refusal, Started, images, kubelet, memory, reason};
+use super::{Refusal, Started, images, kubelet, memory};
+use crate::exit_reason;
 use crate::static_pod::Probe;
 use crate::wait::{self, Limit};
 use kup_host::module_utils::process::Process;
@@ -123,14 +124,14 @@ fn start_servers(
     };
     restore.run(context, [&preparation.etcd, &etcd.component.image])?;
     let is_open = || TcpStream::connect((Ipv4Addr::LOCALHOST, CLIENTS)).is_ok();
-    let mut running = vec![(ETCD, etcd.start(None, &flags)?)];
+    let mut running = vec![(ETCD, etcd.start(&flags)?)];
     if let Some(refusal) = wait(&mut running, is_open) {
         return Ok(Err(refusal));
     }
     let mut flags = apiserver.component.flags.clone();
     isolate_apiserver(&mut flags, &clients);
     let probe = Probe::new(|name| flags.get(name));
-    running.push((APISERVER, apiserver.start(None, &flags)?));
+    running.push((APISERVER, apiserver.start(&flags)?));
     if let Some(refusal) = wait(&mut running, || probe.is_ready()) {
         return Ok(Err(refusal));
     }
@@ -169,7 +170,7 @@ fn wait(running: &mut [(&str, Running)], works: impl Fn() -> bool + Sync) -> Opt
     let is_settled = wait::until(Limit::new(TIMEOUT, PAUSE).uninterrupted(), || {
         ended = running
             .iter_mut()
-            .find_map(|(name, process)| Some(refusal(name, reason::find(&process.ended()?))));
+            .find_map(|(name, process)| Some(refusal(name, exit_reason::find(&process.ended()?))));
         ended.is_some() || in_network(&works).unwrap_or(false)
     });
     if is_settled {
@@ -177,7 +178,7 @@ fn wait(running: &mut [(&str, Running)], works: impl Fn() -> bool + Sync) -> Opt
     }
 
     let (name, process) = running.last()?;
-    let last = reason::find(&process.messages());
+    let last = exit_reason::find(&process.messages());
     let seconds = TIMEOUT.as_secs();
     Some(refusal(name, format!("it is not ready after {seconds} seconds: {last}")))
 }

@@ -8,6 +8,7 @@ use std::process::Command;
 use std::thread;
 
 use kup_host::module_utils::Failure;
+use kup_host::module_utils::process::Process;
 use kup_host::system::{enter_network, make_mounts_slaves, mount};
 
 /// The trial's own temporary directory, in memory. It is open to all users, because apt checks signatures there as `_apt`.
@@ -83,6 +84,11 @@ pub(super) fn command(program: &str) -> Command {
     let mut command = Command::new("nsenter");
     command.arg(format!("--net={NETWORK}")).arg("--").arg(program);
     command
+}
+
+/// Returns the same for a program that ends by itself.
+pub(super) fn process(program: &Path) -> Process {
+    Process::new("nsenter").args([&format!("--net={NETWORK}"), "--"]).arg(program)
 }
 
 /// Runs a function whose connections are made in the trial's network.

@@ -16,7 +16,6 @@ mod memory;
 mod new_files;
 mod preparation;
 mod previous;
-mod reason;
 mod restore;
 mod root;
 

@@ -7,7 +7,6 @@ use super::images;
 use super::root::must;
 use crate::etcd::tool::can_restore;
 use kup_host::module_utils::files::cannot;
-use kup_host::module_utils::process::Process;
 use kup_host::module_utils::{Context, Failure, commands};
 
 /// Creates the data of the new etcd from a snapshot.
@@ -28,11 +27,13 @@ impl Restore<'_> {
                 .with_hint("copy etcdutl to /usr/local/bin of the control plane")
         })?;
         let cluster = format!("{}={}", self.name, self.peer);
-        let process = Process::new(program).args(["snapshot", "restore"]).arg(self.snapshot);
+        let process = crate::etcd::tool::on_host(context, program)
+            .args(["snapshot", "restore"])
+            .arg(self.snapshot);
         let process = process.args(["--name", self.name, "--initial-cluster", &cluster]);
         let process = process.args(["--initial-advertise-peer-urls", self.peer]);
-        let process = process.arg("--data-dir").arg(self.data).env("ETCDCTL_API", "3");
-        must(process.in_context(context).run()?, "cannot restore the snapshot for the trial")?;
+        let process = process.arg("--data-dir").arg(self.data);
+        must(process.run()?, "cannot restore the snapshot for the trial")?;
         fs::remove_file(self.snapshot).map_err(|error| cannot("remove", self.snapshot, &error))
     }
 
@@ -57,7 +58,7 @@ impl Restore<'_> {
 }
 
 fn restores(context: &Context, program: &Path) -> bool {
-    let help = Process::new(program).args(["snapshot", "restore", "--help"]);
-    let help = help.env("ETCDCTL_API", "3").in_context(context).run();
+    let help = crate::etcd::tool::on_host(context, program).args(["snapshot", "restore", "--help"]);
+    let help = help.with_query_timeout().run();
     help.is_ok_and(|output| can_restore(&(output.stdout + &output.stderr)))
 }

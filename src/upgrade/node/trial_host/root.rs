@@ -69,10 +69,9 @@ impl Root {
         format!("/{}", self.component.program)
     }
 
-    /// Returns a command that runs the program in the trial's network. Without a user, it runs as root.
-    fn command(&self, user: Option<u32>, flags: &[String]) -> Command {
+    /// Returns a command that runs the program in the trial's network.
+    fn command(&self, flags: &[String]) -> Command {
         let mut command = isolation::command("chroot");
-        command.args(user.map(|user| format!("--userspec={user}:{user}")));
         command.arg(&self.directory).arg(self.program()).args(flags);
         command.env_clear().envs(&self.component.environment);
         command.env("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
@@ -85,10 +84,10 @@ impl Root {
     }
 
     /// Starts the program, which writes its messages to a file of the trial.
-    pub(super) fn start(&self, user: Option<u32>, flags: &Flags) -> Result<Running, Failure> {
+    pub(super) fn start(&self, flags: &Flags) -> Result<Running, Failure> {
         let start = || {
             let log = File::create(self.log())?;
-            let mut command = self.command(user, &flags.0);
+            let mut command = self.command(&flags.0);
             command.stdout(log.try_clone()?).stderr(log).spawn()
         };
         let process = start().map_err(|error| {
@@ -100,12 +99,12 @@ impl Root {
     /// Returns the message of the program about flags that it does not accept. With `--version`, it only parses them.
     pub(super) fn parse_flags(&self) -> Result<Option<String>, Failure> {
         let flags = [self.component.flags.0.as_slice(), &["--version".to_owned()]].concat();
-        let output = self.command(None, &flags).output().map_err(|error| {
+        let output = self.command(&flags).output().map_err(|error| {
             Failure::new(format!("cannot start {} for the trial: {error}", self.component.name))
         })?;
         let text = [output.stdout, output.stderr].concat();
         let text = String::from_utf8_lossy(&text);
-        Ok((!output.status.success()).then(|| super::reason::find(&text)))
+        Ok((!output.status.success()).then(|| crate::exit_reason::find(&text)))
     }
 }
 
@@ -128,11 +127,6 @@ impl Running {
         let bytes = fs::read(&self.log).unwrap_or_default();
         String::from_utf8_lossy(&bytes).into_owned()
     }
-
-    pub(super) fn stop(mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
 }
 
 /// Runs a command of the trial that has to succeed.
@@ -141,7 +135,7 @@ pub(super) fn must(output: Output, what: &str) -> Result<Output, Failure> {
         true => Ok(output),
         false => {
             let text = format!("{}\n{}", output.stdout, output.stderr);
-            Err(Failure::new(format!("{what}: {}", super::reason::find(&text))))
+            Err(Failure::new(format!("{what}: {}", crate::exit_reason::find(&text))))
         }
     }
 }

@@ -1,6 +1,7 @@
 //! The modules of scripted hosts.
 
 use std::fs::{self, File};
+use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 use std::time::SystemTime;
 
@@ -27,11 +28,14 @@ use kup_node::kubeadm::Checked;
 use kup_node::layout::ADMIN_CONF;
 use kup_node::node_probe::{
     Answers, Connection, ControlPlane, CrashLoop, Errors, Kernel, Lookup, PauseImage, Pressure,
-    Streak, Streaks, Targets,
+    Resolver, Streak, Streaks, Targets,
 };
 use kup_node::precheck_host::{Facts, Links, Manifest};
 use kup_node::recovery_host::{Description, Packed};
 use kup_node::trial_host::Started;
+
+/// The name server that CoreDNS uses.
+const UPSTREAM: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 53));
 
 /// The files that a backup fetches.
 pub(super) struct Files(TempDir);
@@ -201,6 +205,7 @@ impl Script {
                 ..facts(host)
             }),
             "boot_host" => json!({"obstacles": host.system.obstacles}),
+            "start_host" => host.system.next_start(arguments),
             "containerd_change" => host.system.containerd(),
             "containerd_archive" => json!({}),
             "kube_versions" => json!({"versions": self.offered, "errors": {}}),
@@ -315,6 +320,11 @@ impl Script {
             Some("pause_image") => json!(PauseImage {
                 image: (!system.lacks_pause).then(|| "pause:3.10".to_owned()),
                 missing_sandbox: system.missing_sandbox.clone()
+            }),
+            Some("resolver") => json!(Resolver {
+                file: "/etc/resolv.conf".to_owned(),
+                servers: Some(vec![system.name_server.unwrap_or(UPSTREAM)]),
+                in_use: vec![UPSTREAM],
             }),
             Some("kernel") => json!(Kernel {
                 boot_id: "scripted".to_owned(),

@@ -1,5 +1,7 @@
 //! The operating system of a scripted host.
 
+use std::net::IpAddr;
+
 use serde_json::{Value as Json, json};
 
 use kup_node::boot_host::Obstacle;
@@ -7,6 +9,7 @@ use kup_node::containerd_change::Usage;
 use kup_node::host_updates::Updates;
 use kup_node::image_pull::Pulled;
 use kup_node::room::Disk;
+use kup_node::start_host::{self, Program};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct System {
@@ -14,6 +17,10 @@ pub(crate) struct System {
     pub(crate) updates: Option<Updates>,
     /// Reasons why the node would not work after a reboot.
     pub(crate) obstacles: Vec<Obstacle>,
+    /// A program that could not start again, with the reason.
+    pub(crate) latent_fault: Option<(Program, start_host::Obstacle)>,
+    /// The name server in its resolv.conf, if it has changed.
+    pub(crate) name_server: Option<IpAddr>,
     /// A file system that is below the threshold of its kubelet.
     pub(crate) full_disk: Option<Disk>,
     /// Whether no package owns its containerd.
@@ -51,6 +58,20 @@ impl System {
         }
         self.missing_sandbox.take_if(|image| images.contains(image));
         Pulled::default()
+    }
+
+    /// Runs `start_host`.
+    pub(super) fn next_start(&self, arguments: &Json) -> Json {
+        let programs: Vec<Program> =
+            serde_json::from_value(arguments["programs"].clone()).expect("programs");
+        let faults = self
+            .latent_fault
+            .iter()
+            .filter(|(own, _)| programs.contains(own) || programs.contains(&Program::Host));
+        json!(start_host::Obstacles {
+            obstacles: faults.map(|(_, obstacle)| obstacle.clone()).collect(),
+            ..Default::default()
+        })
     }
 
     pub(super) fn containerd(&self) -> Json {

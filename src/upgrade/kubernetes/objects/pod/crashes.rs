@@ -7,7 +7,11 @@ use serde::Deserialize;
 
 use super::Pod;
 use super::detail::{ContainerStatus, Period};
+use crate::objects::Object;
+use crate::{Api, Query, log_line};
 
+/// Time for a kubelet to return a log.
+const ANSWER: std::time::Duration = std::time::Duration::from_secs(3);
 /// A container is unstable after this many restarts, until it has run for as long as the kubelet needs to forget them.
 const RESTARTS: u32 = 3;
 const STABLE: SignedDuration = SignedDuration::from_mins(10);
@@ -122,6 +126,27 @@ impl Pod {
     /// Returns the last crash of a container that has not stayed up for long enough since.
     pub(crate) fn recent_crash(&self, now: Timestamp) -> Option<&Crash> {
         self.status.container_statuses.last_crash.as_deref().filter(|crash| !crash.is_overcome(now))
+    }
+
+    /// Returns whether one of its containers has ended before.
+    pub fn has_crashed(&self) -> bool {
+        let Runs { last_crash, obstacle, .. } = &self.status.container_statuses;
+        last_crash.is_some() || obstacle.as_deref() == Some("CrashLoopBackOff")
+    }
+
+    /// Quotes the last line of the container that has crashed, from that run, or else that of its only container. Returns None
+    /// if its kubelet does not answer.
+    pub async fn last_line(&self, api: &Api) -> Option<String> {
+        let path =
+            Self::path(&self.metadata.namespace, &self.metadata.name).ok()?.subresource("log");
+        let mut query = Query::default().with("tailLines", "5");
+        if let Some(crash) = &self.status.container_statuses.last_crash {
+            query = query.with("container", &crash.container).with("previous", "true");
+        }
+
+        // Without the container's log, a kubelet answers with its own error.
+        let log = tokio::time::timeout(ANSWER, api.text(&path, &query)).await.ok()?.ok()?;
+        log_line::last(&log).filter(|line| !line.starts_with("unable to retrieve container logs"))
     }
 
     /// Returns the start of its youngest running container.

@@ -287,7 +287,7 @@ fn held_coredns_stays_due_until_it_is_released() {
     let finished = upgrade.run(|node| node.write_manifest(API_SERVER, "v1.33.4", &[]));
     let repeated = upgrade.safeguard().finish();
 
-    let held = Ok(Finished { changed: false, holds_coredns: true });
+    let held = Ok(Finished { changed: false, holds_coredns: true, holds_proxy: false });
     assert_eq!([&finished, &repeated], [&held; 2]);
     assert_eq!((upgrades_of_coredns(), upgrade.has_record(PREVIOUS)), (0, true));
 

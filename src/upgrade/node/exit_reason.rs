@@ -19,7 +19,7 @@ partial::structs! {
 }
 
 /// Returns the line that says why a program has ended, without its time and place in the source.
-pub(super) fn find(text: &str) -> String {
+pub(crate) fn find(text: &str) -> String {
     let lines = || text.lines().map(str::trim).filter(|line| !line.is_empty());
     // Help about all flags can follow the error.
     let reason = lines()
