@@ -124,7 +124,8 @@ host_mount_cgroups() {
 # Writes the files that differ between hosts, before the host starts.
 host_configure() {
     local host=$1 root=$2 other
-    echo "$host" >"$root/etc/hostname"
+    # A test can have renamed the host.
+    [[ -e $(host_dir "$host")/upper/etc/hostname ]] || echo "$host" >"$root/etc/hostname"
     {
         echo "127.0.0.1 localhost"
         echo "$(lab_gateway) $MIRROR_NAME"

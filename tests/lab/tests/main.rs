@@ -24,6 +24,7 @@ mod interrupts;
 mod kills;
 mod kube_vip;
 mod late_failures;
+mod latent_faults;
 mod minors;
 mod mixed_versions;
 mod node_tests;

@@ -64,13 +64,6 @@ fn maintain(lab: &Lab) -> String {
 }
 
 #[test]
-fn only_node_is_tested_after_its_uncordon() {
-    let lab = Lab::new(1, 0);
-
-    assert!(!maintain(&lab).contains("not checked"));
-}
-
-#[test]
 fn policies_and_old_faults_are_no_alarm() {
     let lab = Lab::new(1, 2);
     let system = |words: &str| lab.ssh("cp1", &format!("{KUBECTL} -n kube-system {words}"));

@@ -8,7 +8,7 @@ use serde_json::json;
 use crate::harness::{Lab, SERVE, assert_has, deployment};
 use crate::support::run::Output;
 use crate::support::test::Test;
-use crate::support::versions::{minor, new, number, old};
+use crate::support::versions::old;
 
 /// The value of the replacement's label, and the key of its taint.
 const MARKS: &str = "ssd fast";
@@ -27,32 +27,6 @@ fn failure(lab: &Lab, command: &Test) -> Option<Output> {
     }
     assert_eq!(output.code, Some(2));
     Some(output)
-}
-
-#[test]
-fn app_that_crash_loops_with_the_new_kubelet_is_reported() {
-    let lab = Lab::new(1, 0);
-    // With the new kubelet, it is ready for 20 s after each start.
-    let is_upgraded = format!(
-        "busybox sed -n '/^Package: kubelet/,/^$/p' /packages/status | busybox grep -q '^Version: {}'",
-        number(minor(new()))
-    );
-    let script = format!("httpd -p 8080 -h /www; while sleep 20; do {is_upgraded} && exit 1; done");
-    let mut app = deployment("billing", 1, &script);
-    let pod = &mut app["spec"]["template"]["spec"];
-    pod["volumes"] = json!([{"name": "packages", "hostPath": {"path": "/var/lib/dpkg"}}]);
-    pod["containers"][0]["volumeMounts"] =
-        json!([{"name": "packages", "mountPath": "/packages", "readOnly": true}]);
-    lab.start_service(app);
-
-    let Some(output) = failure(&lab, &lab.upgrade(&Lab::user())) else { return };
-
-    assert_has(&output, &["billing"]);
-    // The plan has that name too, so a refusal must not pass.
-    assert_has(
-        &lab.kubectl(&["get", "pods", "-l", "app=billing", "-o", "yaml"]),
-        &["exitCode: 1\n"],
-    );
 }
 
 #[test]

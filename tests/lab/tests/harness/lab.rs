@@ -222,6 +222,12 @@ impl Lab {
         self.run("kill", &[host]);
     }
 
+    /// Shuts a host down, and starts it again. It need not come back.
+    pub(crate) fn reboot(&self, host: &str) {
+        self.run("stop", &[host]);
+        self.command("start").arg(host).status().expect("cannot run the lab");
+    }
+
     pub(crate) fn power_cycle(&self, host: &str) {
         self.switch_off(host);
         self.start(host);
