@@ -85,9 +85,8 @@ fn damaged_package_in_the_cache_is_downloaded_again() {
 }
 
 #[test]
-fn kubelet_that_cannot_start_in_the_current_version_skips_it() {
+fn kubelet_with_a_private_file_is_tried() {
     let lab = Lab::new(1, 1);
-    // The trial shares /usr with the host, but not its private files.
     let file = "/usr/local/private/ca.crt";
     let edit_flags = |script: &str| {
         lab.ssh(
@@ -100,11 +99,9 @@ fn kubelet_that_cannot_start_in_the_current_version_skips_it() {
     lab.ssh("cp1", &format!("install -D -m 600 /etc/kubernetes/pki/ca.crt {file}"));
     edit_flags(&format!("s|$| --client-ca-file={file}|"));
 
-    let found = Findings::from_run(&trial(&lab).code(2));
+    let found = Findings::from_run(&trial(&lab));
 
-    let [finding] = &found.findings[..] else { panic!("{found:#?}") };
-    assert_eq!(finding.id, "trial-skipped");
-    assert_has(&finding.evidence, &["not even the current version"]);
+    assert!(found.findings.is_empty(), "{found:#?}");
     edit_flags("s| --client-ca-file.*||");
     lab.release();
 }
