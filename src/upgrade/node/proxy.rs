@@ -32,7 +32,7 @@ impl Proxy {
         Self::only(context, Variables::new())
     }
 
-    /// Returns the proxy variables among those of another program, in place of the host's.
+    /// Returns the proxy variables from another program's environment, in place of the host's.
     pub(crate) fn only(context: &Context, own: Variables) -> Self {
         let emptied = of_login(context).into_keys().map(|name| (name, String::new()));
         Self(emptied.chain(own).filter(|(name, _)| is_of_proxy(name)).collect())

@@ -423,7 +423,7 @@ fn stream(agent: &Agent, download: &Download) -> io::Result<u64> {
     }
 }
 
-/// Arms the time limit of a request: that of its task, or else that of a probe.
+/// Arms a request's time limit: the task's own, or else the limit for probes.
 fn time_limit(agent: &Arc<Agent>, request: &Request) -> Option<Sender<()>> {
     let (agent, id) = (Arc::clone(agent), request.id);
     if let Some(seconds) = request.timeout {

@@ -1,4 +1,4 @@
-//! Mounts that may never answer, such as those of an NFS server that is gone.
+//! Mounts that may never answer, for example when their NFS server is gone.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -43,7 +43,7 @@ pub struct Lack {
     pub is_certain: bool,
 }
 
-/// Returns those of some images that the host neither has nor can pull, as far as that is known.
+/// Returns the wanted images that the host neither has nor can pull, as far as that is known.
 pub(crate) fn unavailable(context: &Context, wanted: Vec<Use>) -> Vec<(Use, Lack)> {
     let Some(present) = super::all_at_once(context) else {
         return Vec::new();

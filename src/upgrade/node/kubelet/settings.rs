@@ -69,7 +69,7 @@ impl Settings {
         partial::from_json(&merged)
     }
 
-    /// Returns the value of a flag, or else that of its field in the files.
+    /// Returns the value of a flag, or else its field in the files.
     fn flag_or(
         &self,
         flag: &str,

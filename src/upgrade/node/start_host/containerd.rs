@@ -20,7 +20,7 @@ use kup_host::module_utils::{Context, commands, glob, processes};
 const NAME: &str = "containerd";
 /// The database of its images and containers, below its root.
 const DATABASE: &str = "io.containerd.metadata.v1.bolt/meta.db";
-/// Sections of the plugin for the kubelet: that of version 1, and the two of version 2.
+/// Sections of the plugin for the kubelet: one in version 1, and two in version 2.
 const CRI: [&str; 3] =
     ["io.containerd.grpc.v1.cri", "io.containerd.cri.v1.runtime", "io.containerd.cri.v1.images"];
 
@@ -323,7 +323,7 @@ impl Dump {
         Some(if runtime?.options.systemd_cgroup { "systemd" } else { "cgroupfs" })
     }
 
-    /// With version 2 of control groups, systemd then removes those of the pods, which restart for ever.
+    /// With version 2 of control groups, systemd then removes the pods' groups, and the pods restart for ever.
     fn other_driver(&self, context: &Context, fix: &str) -> Option<Obstacle> {
         let settings = crate::kubelet::Settings::next(context);
         let of_kubelet = settings.cgroup_driver();

@@ -134,7 +134,7 @@ impl Pod {
         last_crash.is_some() || obstacle.as_deref() == Some("CrashLoopBackOff")
     }
 
-    /// Quotes the last line of the container that has crashed, from that run, or else that of its only container. Returns None
+    /// Quotes the last line that a container wrote before its crash, or else its only container's last line. Returns None
     /// if its kubelet does not answer.
     pub async fn last_line(&self, api: &Api) -> Option<String> {
         let path =
