@@ -125,7 +125,10 @@ fn runs_without_the_api_meet_in_any_order_of_hosts() {
     let mut breaker = second.through(&proxy).arg("--break-lock").start();
     breaker.wait_for_message("for a heartbeat of ann@laptop");
     left["heartbeat"] = json!(0);
-    std::fs::write(&file, left.to_string()).expect("cannot write the file");
+    // The run is reading the file.
+    let next = file.with_extension("next");
+    std::fs::write(&next, left.to_string()).expect("cannot write the file");
+    std::fs::rename(next, &file).expect("cannot replace the file");
     breaker.exits_with(0).assert_message("because it was unresponsive");
 }
 
