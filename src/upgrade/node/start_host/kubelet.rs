@@ -38,7 +38,7 @@ struct Start<'a> {
     program: Option<String>,
     next: Settings,
     running: Settings,
-    /// Whether its flags or its files differ from those of the running process.
+    /// Whether its flags or its files have changed since the running process started.
     has_changed: bool,
     proxy: Proxy,
     is_boot: bool,

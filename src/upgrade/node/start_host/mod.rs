@@ -183,7 +183,7 @@ fn missing_image(context: &Context, program: &str, role: &str, image: &str) -> O
 }
 
 /// Returns whether a file was written, replaced or deleted after a process has started. Copies can keep the time of their
-/// content, so that of the inode counts, and that of the directory.
+/// content, so the change times of the inode and of its directory count.
 fn has_changed(path: &Path, started: SystemTime) -> bool {
     let changed = |path: &Path| {
         let seconds = u64::try_from(fs::metadata(path).ok()?.ctime()).ok()?;

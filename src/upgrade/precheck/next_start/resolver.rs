@@ -13,7 +13,7 @@ use kup_node::node_probe::{NodeProbe, Resolver};
 
 const FIX: &str = "correct that file, set the kubelet's resolvConf to one with the upstream servers, or name them in the Corefile";
 
-/// Checks those of some nodes that can get a pod of CoreDNS, if the run replaces or moves one.
+/// Checks each given node that can get a pod of CoreDNS, if the run replaces or moves one.
 pub(crate) async fn examine(
     context: &Context,
     api: &Api,

@@ -173,7 +173,7 @@ fn is_pending(world: &World, is_value: impl Fn(&Edit) -> bool) -> bool {
     hosts.flat_map(|host| &host.pending).any(|difference| is_value(&difference.edit))
 }
 
-/// Returns whether stored networks contain those in use, or a stored domain is that of the issuer in use.
+/// Returns whether stored networks contain the networks in use, or a stored domain matches the issuer in use.
 fn includes(stored: &str, in_use: &str) -> bool {
     if let Some(domain) = in_use.strip_prefix(ISSUER) {
         return domain == stored;
