@@ -58,7 +58,6 @@ own_kernel_overrides() {
 shared_kernel_overrides() {
     has_cgroup_v2 || (($(minor "${VERSIONS[-1]}") < WITHOUT_CGROUP_V1)) || echo 'failCgroupV1: false'
     ! has_swap || echo 'failSwapOn: false'
-    (($(minor "${VERSIONS[-1]}") > $(minor "$PINNED_TARGET"))) || echo 'syncFrequency: 10s'
     # kubeadm's default from 1.21 on.
     (($(minor "${VERSIONS[0]}") > 20)) || echo 'cgroupDriver: systemd'
     cat <<CONFIG
