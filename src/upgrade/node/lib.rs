@@ -72,6 +72,7 @@ pub mod start_host;
 mod static_pod;
 mod static_pods;
 mod stored_files;
+pub mod test_pod;
 #[cfg(test)]
 mod testing;
 mod tree;

@@ -9,9 +9,9 @@ use crate::objects::event::Event;
 use crate::objects::network_policy::NetworkPolicy;
 use crate::pod::PodDetail;
 use crate::{Api, ApiError, CollectionPath, Node, Query};
+pub use kup_node::test_pod::LABEL;
+use kup_node::test_pod::{self, pause};
 
-/// Label of test pods.
-pub const LABEL: &str = "kup-play.dev/test-pod";
 const NAME: &str = "kup-play-test";
 static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
 
@@ -158,43 +158,8 @@ impl TestPod {
     }
 }
 
-fn manifest(name: &str, node: &Node, mut spec: Json) -> Json {
-    if let Json::Object(spec) = &mut spec {
-        let placement = [
-            ("nodeName", json!(node.name())),
-            ("tolerations", json!([{"operator": "Exists"}])),
-            ("restartPolicy", json!("Never")),
-            ("terminationGracePeriodSeconds", json!(0)),
-            ("activeDeadlineSeconds", json!(3600)),
-        ];
-        spec.extend(placement.map(|(key, value)| (key.to_owned(), value)));
-    }
-
-    // With a controller, a pod that a killed run has left does not stop `kubectl drain`.
-    let owner = json!({"apiVersion": "v1", "kind": "Node", "controller": true,
-        "name": node.name(), "uid": node.metadata.uid});
-    json!({
-        "apiVersion": "v1", "kind": "Pod",
-        "metadata": {"name": name, "labels": {LABEL: ""}, "ownerReferences": [owner]},
-        "spec": spec,
-    })
-}
-
-fn pause(image: &str) -> Json {
-    json!({
-        "automountServiceAccountToken": false,
-        "enableServiceLinks": false,
-        "securityContext": {
-            "runAsNonRoot": true, "runAsUser": 65535, "seccompProfile": {"type": "RuntimeDefault"},
-        },
-        "containers": [{
-            "name": "pause", "image": image, "imagePullPolicy": "IfNotPresent",
-            "securityContext": {
-                "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
-                "capabilities": {"drop": ["ALL"]},
-            },
-        }],
-    })
+fn manifest(name: &str, node: &Node, spec: Json) -> Json {
+    test_pod::manifest(name, node.name(), &node.metadata.uid, spec)
 }
 
 /// Deletes the test pods of a node, or of all nodes, that interrupted tests have left.
