@@ -5,7 +5,8 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::layout::API_SERVER;
+use super::layout::{API_SERVER, Root};
+use super::static_pod::outage::lease;
 use super::static_pod::{self, downtime};
 use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::{
@@ -16,7 +17,7 @@ use kup_host::module_utils::{
 /// Seconds after which a new kubelet has restarted the pods that it restarts.
 pub const SETTLED: u64 = 10;
 
-/// Returns for how long the kubelet of this host has been running, and the name of its node. Changes nothing.
+/// Returns for how long the kubelet of this host has been running, and the name of its node. Changes nothing on the host.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct KubeletStatus {
@@ -24,6 +25,10 @@ pub struct KubeletStatus {
     /// at most: a new version can restart all pods. The run's report counts the time without the API server. Default: `false`.
     #[serde(default)]
     settle: Flag,
+    /// After that wait, [release the Leases](guard.md#shorter-outages-of-the-api) of the leaders that the kubelet has restarted.
+    /// Default: `true`.
+    #[serde(default = "Flag::yes")]
+    shorten_outages: Flag,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -39,7 +44,7 @@ pub struct Age {
 
 impl KubeletStatus {
     pub fn call() -> Call<Age> {
-        Call::new(&Self { settle: Flag(false) })
+        Call::new(&Self { settle: Flag(false), shorten_outages: Flag(false) })
     }
 }
 
@@ -49,12 +54,16 @@ impl Module for KubeletStatus {
             .probe();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Age>];
 
-    fn run(self, _context: &Context) -> Result<Outcome, Failure> {
+    fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let outage = self.settle.0.then(|| {
             let age = youngest().and_then(|age| Duration::try_from_secs_f64(age).ok());
             let left = Duration::from_secs(SETTLED).saturating_sub(age.unwrap_or_default());
             downtime::await_api_server(left)
         });
+        if self.settle.0 && self.shorten_outages.0 && !context.check {
+            lease::release_abandoned(Root::HOST);
+        }
+
         let seconds = youngest().map(f64::floor);
         let node = super::kubelet::registered_name();
         let age = Age { seconds, node, lacks_api_server: !static_pod::is_running(API_SERVER) };

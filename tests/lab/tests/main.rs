@@ -47,6 +47,7 @@ mod requests;
 mod rollbacks;
 mod rpm;
 mod safety;
+mod shortcuts;
 mod step_to_1_34;
 mod systems;
 mod trial;

@@ -1,4 +1,4 @@
-//! Lists the TCP connections of the host, and closes those of a process.
+//! Lists the TCP connections of the host, and closes them.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -8,7 +8,7 @@ use std::path::Path;
 use super::process::Process;
 
 /// A line of `/proc/net/tcp`.
-#[derive(Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Connection {
     pub local: SocketAddr,
     pub peer: SocketAddr,
@@ -28,33 +28,52 @@ pub fn all() -> Vec<Connection> {
 
 /// Returns whether a program accepts connections to the port.
 pub fn is_listening(port: u16) -> bool {
-    all().iter().any(|one| one.state == "LISTEN" && one.local.port() == port)
+    all().iter().any(|one| one.is_listening() && one.local.port() == port)
 }
 
-/// Closes the connections of a process to this port of any host, so that its requests fail at once. Returns
-/// false if it has none, or if the host cannot do that.
-pub fn close(process: u32, port: u16) -> bool {
-    let found = of_process(process, port);
-    for connection in &found {
-        let _ = Process::new("ss").args(["-K", "src", &connection.local.to_string()]).run();
-    }
-    !found.is_empty() && of_process(process, port).is_empty()
-}
-
-/// Returns whether a process is connected to this port of any host.
-pub fn is_connected(process: u32, port: u16) -> bool {
-    of_process(process, port).iter().any(|one| one.state == "ESTABLISHED")
-}
-
-/// Returns the connections of a process to this port of any host.
-fn of_process(process: u32, port: u16) -> Vec<Connection> {
+/// Returns the connections and the listening ports of a process.
+pub fn of_process(process: u32) -> Vec<Connection> {
     let files = fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten().flatten();
     let sockets: BTreeSet<_> = files.filter_map(|file| fs::read_link(file.path()).ok()).collect();
     let is_own = |one: &Connection| sockets.contains(Path::new(&format!("socket:[{}]", one.inode)));
-    all().into_iter().filter(|one| one.peer.port() == port && is_own(one)).collect()
+    all().into_iter().filter(is_own).collect()
+}
+
+/// Closes connections, so that their requests fail at once. Returns false if the host cannot do that: it needs `ss`, and a kernel
+/// with `CONFIG_INET_DIAG_DESTROY`.
+pub fn close(connections: &[Connection]) -> bool {
+    // The kernel limits the size of a filter.
+    for part in connections.chunks(50) {
+        let ends = part.iter().map(|one| format!("( src {} and dst {} )", one.local, one.peer));
+        let filter = ends.collect::<Vec<_>>().join(" or ");
+        // Its status does not tell whether the kernel has closed them.
+        let _ = Process::new("ss").args(["-K", "-t", "-n"]).args(filter.split(' ')).run();
+    }
+
+    let open = all();
+    connections.iter().all(|closed| open.iter().all(|one| one.inode != closed.inode))
 }
 
 impl Connection {
+    pub fn is_established(&self) -> bool {
+        self.state == "ESTABLISHED"
+    }
+
+    pub fn is_listening(&self) -> bool {
+        self.state == "LISTEN"
+    }
+
+    /// Returns whether this is a listening port that accepts connections to an address.
+    pub fn accepts(&self, address: SocketAddr) -> bool {
+        let is_own = self.local.ip().is_unspecified() || self.local.ip() == address.ip();
+        self.is_listening() && is_own && self.local.port() == address.port()
+    }
+
+    /// Returns whether both are the ends of one connection, and a program has accepted this end.
+    pub fn is_other_end(&self, other: &Self) -> bool {
+        self.local == other.peer && self.peer == other.local && self.inode != 0
+    }
+
     fn parse(line: &str) -> Option<Self> {
         let mut fields = line.split_whitespace().skip(1);
         let local = endpoint(fields.next()?)?;
@@ -110,17 +129,25 @@ mod tests {
     }
 
     #[test]
-    fn closed_connection_fails() {
+    fn only_the_closed_connection_fails() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("bind a port");
         let address = listener.local_addr().expect("an address");
-        assert!(!close(std::process::id(), address.port()));
-        let mut connection = TcpStream::connect(address).expect("connect");
-        assert!(is_connected(std::process::id(), address.port()));
-        connection.set_nonblocking(true).expect("configure the connection");
+        let clients = [(); 2].map(|()| TcpStream::connect(address).expect("connect"));
+        let first = clients[0].local_addr().expect("an address");
+        let mut own = of_process(std::process::id());
+        assert!(own.iter().any(|one| one.accepts(address)));
+        own.retain(|one| one.local == first && one.peer == address);
+        assert_eq!(own.len(), 1);
+
         // Not every kernel can close them.
-        let is_closed = close(std::process::id(), address.port());
-        let failure = connection.read(&mut [0]).expect_err("nothing was sent");
-        assert_eq!(is_closed, failure.kind() != std::io::ErrorKind::WouldBlock, "{failure}");
+        let is_closed = close(&own);
+
+        let have_failed = clients.map(|mut client| {
+            client.set_nonblocking(true).expect("configure the connection");
+            let failure = client.read(&mut [0]).expect_err("nothing was sent");
+            failure.kind() != std::io::ErrorKind::WouldBlock
+        });
+        assert_eq!(have_failed, [is_closed, false]);
     }
 
     #[test]

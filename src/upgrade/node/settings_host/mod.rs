@@ -193,7 +193,7 @@ impl SettingsHost {
         since: impl Fn(&Path) -> SystemTime,
     ) -> Result<Outcome, Failure> {
         let write = || {
-            replace(files)?;
+            replace(files, self.shorten)?;
             let manifest = |it: &Component| PathBuf::from(layout::manifest(it.name));
             let components = Component::all(Root::HOST).into_iter();
             // The components after a changed one depend on it.
@@ -216,8 +216,8 @@ impl SettingsHost {
     }
 }
 
-/// Writes files. The API server ends before its etcd does, so that it fails no request.
-fn replace(files: &[(PathBuf, String)]) -> Result<(), Failure> {
+/// Writes files. Without the shortcuts, the API server ends before its etcd does: it would hold its requests until they fail.
+fn replace(files: &[(PathBuf, String)], shorten: bool) -> Result<(), Failure> {
     let server = Component::all(Root::HOST)
         .iter()
         .find(|it| it.name == API_SERVER)
@@ -226,7 +226,7 @@ fn replace(files: &[(PathBuf, String)]) -> Result<(), Failure> {
         files.iter().partition(|(path, _)| path == Path::new(layout::ETCD_MANIFEST));
     let write = |(path, text): &(PathBuf, String)| write_private(path, &mut text.as_bytes());
     others.into_iter().try_for_each(write)?;
-    server.filter(|_| !etcd.is_empty()).into_iter().for_each(signal::terminate);
+    server.filter(|_| !shorten && !etcd.is_empty()).into_iter().for_each(signal::terminate);
     etcd.into_iter().try_for_each(write)
 }
 

@@ -1,13 +1,12 @@
 //! Measures for how long the API server of this host, and the endpoint of its cluster, are not ready.
 
-use std::fs;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use super::endpoint;
 use super::readiness::{Probe, TIME_TO_START};
-use crate::layout::{self, API_SERVER, Root};
+use crate::layout::Root;
 use kup_host::module_utils::Milestone;
 use kup_host::module_utils::tasks::stop_requested;
 
@@ -16,19 +15,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 
 /// Runs a function, and also returns how long the API server was away.
 pub(crate) fn measure<T>(work: impl FnOnce() -> T) -> (T, Option<Milestone>) {
-    let manifest = fs::read_to_string(layout::manifest(API_SERVER));
-    measure_with(
-        manifest.ok().as_deref().and_then(Probe::from_manifest),
-        endpoint::probe(Root::HOST),
-        work,
-    )
-}
-
-pub(super) fn measure_with<T>(
-    own: Option<Probe>,
-    endpoint: Option<Probe>,
-    work: impl FnOnce() -> T,
-) -> (T, Option<Milestone>) {
+    let (own, endpoint) = (Probe::read(Root::HOST), endpoint::probe(Root::HOST));
     let has_server = own.is_some();
     thread::scope(|scope| {
         let watches = [own, endpoint].map(|probe| {
@@ -51,7 +38,7 @@ pub(super) fn measure_with<T>(
 /// Waits until the API server of this host is ready after a time in which a new kubelet can restart it, or until that takes
 /// too long. Returns how long it was away.
 pub(crate) fn await_api_server(time: Duration) -> Option<Milestone> {
-    let probe = Probe::from_manifest(&fs::read_to_string(layout::manifest(API_SERVER)).ok()?)?;
+    let probe = Probe::read(Root::HOST)?;
     let earliest = Instant::now() + time;
     milestone(Some(wait(|| probe.is_ready(), earliest, earliest + TIME_TO_START)), None)
 }

@@ -17,7 +17,6 @@ pub(crate) mod component;
 pub(crate) mod downgrade;
 pub(crate) mod downtime;
 pub(crate) mod endpoint;
-mod etcd_watch;
 mod kube_vip;
 pub(crate) mod logs;
 mod manifest;

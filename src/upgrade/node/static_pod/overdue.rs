@@ -1,12 +1,11 @@
 //! Reports an API server that stays away for longer than the plan has announced, with the cause.
 
-use std::fs;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant, SystemTime};
 
 use super::{Component, Probe, chain};
-use crate::layout::{self, API_SERVER, Root};
+use crate::layout::Root;
 use kup_host::module_utils::Progress;
 
 /// The outage that the finding `single-control-plane` announces. It is also the time between two reports.
@@ -16,8 +15,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 /// Runs work that restarts the API server of this host, or its etcd. A server that is not ready at first is not watched: it may
 /// refuse the probe's certificate.
 pub(crate) fn follow<T>(progress: &Progress, work: impl FnOnce() -> T) -> T {
-    let manifest = fs::read_to_string(layout::manifest(API_SERVER)).unwrap_or_default();
-    let Some(probe) = Probe::from_manifest(&manifest).filter(Probe::is_ready) else {
+    let Some(probe) = Probe::read(Root::HOST).filter(Probe::is_ready) else {
         return work();
     };
 

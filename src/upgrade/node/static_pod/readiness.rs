@@ -1,12 +1,13 @@
 //! Readiness of an API server on this host.
 
+use std::fs;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use super::Manifest;
-use crate::layout::API_SERVER;
+use crate::layout::{self, API_SERVER, Root};
 use kup_host::module_utils::Context;
 use kup_host::module_utils::http::{self, Request};
 
@@ -50,10 +51,17 @@ impl Probe {
         Self { port, request }
     }
 
-    /// Returns the probe for the API server of a manifest.
-    pub(super) fn from_manifest(text: &str) -> Option<Self> {
-        let manifest = Manifest::parse(API_SERVER, text);
+    /// Returns the probe for the API server in the host's manifest.
+    pub(super) fn read(root: Root) -> Option<Self> {
+        let text = fs::read_to_string(root.path(&layout::manifest(API_SERVER))).ok()?;
+        let manifest = Manifest::parse(API_SERVER, &text);
         manifest.has_container().then(|| Self::new(|name| manifest.flag(name)))
+    }
+
+    /// Returns a request for another path of the server.
+    pub(super) fn request(&self, path: &str) -> Request {
+        let url = format!("{}{path}", self.request.url.trim_end_matches("/readyz"));
+        Request { url, ..self.request.clone() }
     }
 
     pub(crate) fn is_ready(&self) -> bool {

@@ -1,107 +1,117 @@
-//! Follows the replacement of etcd, for the reasons in [`super::outage`].
+//! Keeps the API server running while its etcd member is replaced.
+//!
+//! Without etcd, an API server accepts requests, and answers them when etcd is back. Two waits would make that take over half a
+//! minute: a stopping etcd waits seven seconds for its clients, and the kubelet deletes the old mirror pod through the API before it
+//! starts the new etcd. Closing those connections ends both. Killing the API server does too, but its clients then back off for up
+//! to a minute, and a second kill makes the kubelet delay its start. So that is the last resort, and happens once.
 
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use super::process::Pod;
-use crate::layout::{ETCD, Root};
-use crate::signal;
+use super::wake::{self, Cgroups};
+use super::watch::{Watch, kubelets_connections};
+use crate::kubelet;
+use crate::layout::{API_SERVER, ETCD, Root};
+use crate::static_pod::process::Pod;
+use crate::static_pod::{self, Component};
+use kup_host::module_utils::connections::{self, Connection};
 
-/// Each further end would double the time after which the kubelet starts the API server again.
-pub(super) const ENDS_WITHOUT_ETCD: usize = 2;
 /// Without an etcd that starts, the kubelet needs its connections to report that.
 const RELEASES: usize = 6;
+/// Time in which the kubelet gets past the mirror pod of a pod that it has begun, if the API answers.
+const TIME_TO_PASS: Duration = Duration::from_millis(500);
 
-/// Time for a restarted kubelet to start a pod.
-const TIME_TO_RESTART: Duration = Duration::from_secs(10);
+/// Follows the replacement of an etcd until its successor works.
+pub(super) fn follow(watch: &Watch, etcd: &Pod, mut cgroups: Option<&mut Cgroups>) {
+    let root = watch.host.root;
+    // An API server that also uses other members does not need its own.
+    let is_needed = static_pod::manifest(root, API_SERVER)
+        .is_some_and(|server| !server.flag("etcd-servers").is_some_and(|urls| urls.contains(',')));
+    let mut api_server = Pod::read(root, API_SERVER);
 
-/// The kubelet that replaces etcd.
-pub(super) struct Kubelet<'a> {
-    pub root: Root<'a>,
-    /// How long it can wait for an answer without etcd.
-    pub time_to_ask: Duration,
-    /// Whether it waits before it starts a replaced pod.
-    pub delays_pods: bool,
-    /// Restarts it if that is safe, and returns whether it has.
-    pub hurry: &'a dyn Fn() -> bool,
-    /// Ends its requests to API servers, and returns whether it had some.
-    pub release: &'a dyn Fn() -> bool,
+    let mut can_close = true;
+    watch.until(|| {
+        let clients = abandoned_clients(etcd);
+        can_close = can_close && (clients.is_empty() || (watch.host.close)(&clients));
+        !etcd.is_running()
+    });
+    let stopped = Instant::now();
+    wake::when_finished(watch, etcd, cgroups.as_deref_mut());
+    if !is_needed {
+        return;
+    }
+
+    let mut kubelet = Kubelet::new(watch, cgroups.as_deref());
+    let mut releases = 0;
+    watch.until(|| {
+        let mut needs_kill = stopped.elapsed() >= watch.host.time_without_etcd;
+        if releases < RELEASES && kubelet.is_waiting() {
+            releases += 1;
+            needs_kill |= !release_kubelet(watch);
+        }
+
+        let works = Component::all(root).iter().any(|next| next.name == ETCD && next.works());
+        if needs_kill && !works {
+            api_server.take().inspect(Pod::kill);
+        }
+        // After the kill, nothing more helps an etcd that runs and does not work.
+        works || api_server.is_none() && (releases == RELEASES || Pod::read(root, ETCD).is_some())
+    });
 }
 
-/// Keeps the kubelet from waiting for an API server that has lost its etcd.
-pub(super) struct EtcdWatch<'a> {
-    kubelet: &'a Kubelet<'a>,
-    api_server: &'a Pod,
-    /// The latest etcd that was seen running.
-    pub etcd: Pod,
-    /// Whether a restart of the kubelet would start the next etcd earlier. That is tried once.
-    can_hurry_kubelet: bool,
-    /// Time from which the kubelet counts as waiting for an answer. After its restart, this is in the future.
-    waiting_since: Instant,
-    /// Number of times that the kubelet's connections were closed.
-    releases: usize,
-    /// Processes of the API server that were killed.
-    killed: Vec<u32>,
+/// Returns the connections of clients at the addresses that a stopping etcd has closed. It closes one address after another.
+fn abandoned_clients(etcd: &Pod) -> Vec<Connection> {
+    let urls = etcd.manifest.flag("listen-client-urls").unwrap_or_default().split(',');
+    let ports: Vec<u16> = urls.filter_map(|url| url.rsplit(':').next()?.parse().ok()).collect();
+
+    let all = connections::of_process(etcd.process);
+    let is_abandoned = |one: &&Connection| {
+        one.is_established()
+            && ports.contains(&one.local.port())
+            && !all.iter().any(|port| port.accepts(one.local))
+    };
+    all.iter().filter(is_abandoned).cloned().collect()
 }
 
-impl<'a> EtcdWatch<'a> {
-    pub(super) fn new(kubelet: &'a Kubelet<'a>, etcd: Pod, api_server: &'a Pod) -> Self {
-        Self {
-            kubelet,
-            api_server,
-            etcd,
-            can_hurry_kubelet: kubelet.delays_pods,
-            waiting_since: Instant::now(),
-            releases: 0,
-            killed: Vec::new(),
-        }
+/// Tells whether the kubelet waits for the API before it starts the next etcd.
+struct Kubelet<'a> {
+    root: Root<'a>,
+    cgroups: Option<&'a Cgroups>,
+    /// The directory in which it creates that of a pod, right after its request.
+    pods: PathBuf,
+    patience: Duration,
+    /// The last time at which it did not wait.
+    free: Instant,
+}
+
+impl<'a> Kubelet<'a> {
+    fn new(watch: &Watch<'a>, cgroups: Option<&'a Cgroups>) -> Self {
+        let root = watch.host.root;
+        let pods = root.path(&kubelet::directory().join("pods").to_string_lossy());
+        let patience = if cgroups.is_some() { TIME_TO_PASS } else { watch.host.time_to_ask };
+        Self { root, cgroups, pods, patience, free: Instant::now() }
     }
 
-    /// Looks at etcd once, and reacts to its state.
-    pub(super) fn step(&mut self) {
-        if self.etcd.is_running() {
-            self.waiting_since = Instant::now();
-            self.let_etcd_stop();
-        } else if let Some(next) = Pod::read(self.kubelet.root, ETCD) {
-            self.etcd = next;
-        } else if self.can_hurry_kubelet && self.etcd.is_replaced() {
-            self.start_next_etcd();
-        } else if self.releases < RELEASES
-            && self.waiting_since.elapsed() >= self.kubelet.time_to_ask
-        {
-            self.end_kubelets_requests();
-            self.waiting_since = Instant::now();
-        }
-    }
+    /// Returns true once for each period of waiting.
+    fn is_waiting(&mut self) -> bool {
+        let is_held =
+            |cgroups: &Cgroups| cgroups.begun().iter().any(|uid| !self.pods.join(uid).exists());
+        let may_wait = self.cgroups.is_none_or(is_held) && Pod::read(self.root, ETCD).is_none();
 
-    /// Kills the API server once if etcd is stopping, which would wait for this client.
-    fn let_etcd_stop(&mut self) {
-        if self.can_hurry_kubelet && self.killed.is_empty() && self.etcd.is_stopping_etcd() {
-            self.killed.extend(self.api_server.kill());
+        let is_waiting = may_wait && self.free.elapsed() >= self.patience;
+        if is_waiting || !may_wait {
+            self.free = Instant::now();
         }
+        is_waiting
     }
+}
 
-    /// Kills the API server, which would name the old mirror pod, and hurries the kubelet.
-    fn start_next_etcd(&mut self) {
-        self.killed.extend(self.api_server.kill());
-        let is_restarted = (self.kubelet.hurry)();
-
-        self.can_hurry_kubelet = false;
-        self.waiting_since = Instant::now();
-        if is_restarted {
-            self.waiting_since += TIME_TO_RESTART;
-        }
-    }
-
-    /// Closes the kubelet's connections, or else kills the API server at their other end.
-    fn end_kubelets_requests(&mut self) {
-        if (self.kubelet.release)() {
-            self.releases += 1;
-        } else if self.killed.len() < ENDS_WITHOUT_ETCD
-            && let Some(process) = self.api_server.current_process()
-            && !self.killed.contains(&process)
-        {
-            signal::kill(process);
-            self.killed.push(process);
-        }
-    }
+/// Ends the kubelet's requests. Returns false if the host cannot do that.
+fn release_kubelet(watch: &Watch) -> bool {
+    // After a reset by the server, the kubelet's watches resume at once. After an error at its own end, they back off.
+    let all = connections::all();
+    let ends = kubelets_connections(watch.host.root)
+        .into_iter()
+        .map(|own| all.iter().find(|other| other.is_other_end(&own)).cloned().unwrap_or(own));
+    (watch.host.close)(&ends.collect::<Vec<_>>())
 }
