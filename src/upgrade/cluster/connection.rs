@@ -12,6 +12,7 @@ use serde_json::{Map, Value as Json, json};
 use super::tunnels::Tunnels;
 use crate::actions::{Context, Error, Failure, FailureKind, Remote, hinted};
 use crate::journal::Access;
+use crate::kubernetes::node::Leases;
 use crate::kubernetes::{Api, Source, connect, server_url};
 use crate::secret::Secret;
 use crate::template::Variable;
@@ -108,7 +109,17 @@ pub(super) async fn persistent_api_for(context: &Context, access: &Access) -> Re
         }
     };
     clusters.insert(key, api.clone());
+    if setup.ending.is_some() && *access == Access::default() {
+        read_first_leases(context, &api);
+    }
     Ok(api)
+}
+
+/// Reads the kubelets' Leases in the background. Without them, the verification reads them at its own start.
+fn read_first_leases(context: &Context, api: &Api) {
+    let first = context.clusters().first_leases.clone();
+    let api = api.clone().with_patience(Duration::ZERO);
+    tokio::spawn(async move { Leases::read(&api).await.map(|leases| drop(first.set(leases))) });
 }
 
 /// Returns the name under which a run keeps the client for a cluster.

@@ -2,8 +2,8 @@
 
 use std::any::Any;
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -31,6 +31,7 @@ use crate::journal::{Access, Record};
 use crate::kubernetes::Api;
 use crate::kubernetes::drain::turns::Turns;
 use crate::kubernetes::health::FleetPlan;
+use crate::kubernetes::node::Leases;
 use crate::transport::Become;
 use crate::upgrade::run::{Run, SharedRun};
 
@@ -84,6 +85,8 @@ pub(crate) struct Clusters {
     /// Hosts whose slow disk the precheck has reported.
     pub slow_disks: Mutex<Vec<String>>,
     pub proxies: Proxies,
+    /// The kubelets' Leases when a procedure has connected to its cluster.
+    pub first_leases: Arc<OnceLock<Leases>>,
     /// Coordination of concurrent drains.
     pub turns: Arc<Turns>,
     /// Coordination of concurrent tests of nodes.

@@ -39,6 +39,8 @@ pub(super) struct Role {
     pub has_disturbed: bool,
     /// Whether the command is a verification on its own.
     pub only_verifies: bool,
+    /// Whether the run has changed no node, as in a verification, or an upgrade with nothing to do.
+    pub has_only_looked: bool,
     pub has_rolled_back: bool,
     /// Whether the run may write the baseline. Otherwise another one can be at work.
     pub stores: bool,
@@ -131,6 +133,7 @@ async fn look(
         // `verify` has tested each node, and compares only with an upgrade that is still open.
         exercises: settings.node_test.0 && (!role.only_verifies || !demands.reach().is_empty()),
         is_restored: run.is_restored,
+        leases: clusters.first_leases.get().filter(|_| role.has_only_looked),
         progress: &progress,
     };
     let (survey, comparison) = match role.decides {

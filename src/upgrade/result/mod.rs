@@ -87,6 +87,9 @@ fn role(clusters: &Clusters, report: &anyhow::Result<Option<RunReport>>, code: u
         demands_repairs,
         has_disturbed,
         only_verifies: work == Work::Verification,
+        has_only_looked: !has_touched
+            && !run.is_restored
+            && (work == Work::Verification || work.is_upgrade()),
         has_rolled_back: report.is_some_and(|report| report.is_restored),
         stores: clusters.guard.holds_lock() || run.has_verified,
     }

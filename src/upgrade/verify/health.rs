@@ -239,6 +239,7 @@ impl K8sHealth {
             Some(settle) => {
                 let (session, settle) = (&*context.session, settle.seconds());
                 let verification = Verification {
+                    leases: None,
                     session,
                     api: &api,
                     demands: &demands,

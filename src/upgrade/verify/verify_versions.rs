@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -132,7 +133,9 @@ impl Action for VerifyVersions {
             let unlisted = self.unlisted(context, &nodes, &listed, kubelet);
             // Other nodes were not changed.
             nodes.retain(|node| selected.contains(node.name()));
-            let waits = poll.elapsed() < NODE_TIME;
+            // A run can follow the repair of a node that has been down for long.
+            let waits =
+                |node: &Node| poll.elapsed() < NODE_TIME && (is_upgrade || was_just_ready(node));
             let mut pods: Vec<PodDetail> = api.all(Some("kube-system"), &query).await?;
             pods.retain(|pod| !left_out.contains(&pod.spec.node_name));
             let components = components::from_cluster(&[], &pods);
@@ -148,7 +151,9 @@ impl Action for VerifyVersions {
                 let is_exempt = exempt.contains(&node.metadata.name);
                 let cordon = left_cordoned(node)
                     .filter(|_| !(self.rollback.0 && node.is_held() || is_newer(node, served)));
-                cordon.or_else(|| node_problem(node, if is_exempt { "" } else { kubelet }, waits))
+                cordon.or_else(|| {
+                    node_problem(node, if is_exempt { "" } else { kubelet }, waits(node))
+                })
             }));
             let mut problems: Vec<_> =
                 problems.chain(pods.iter().filter_map(|pod| pod_problem(pod, version))).collect();
@@ -258,6 +263,11 @@ fn left_cordoned(node: &Node) -> Option<Problem> {
     Some(Problem { text: format!("node {}: {state}", node.name()), may_heal: false })
 }
 
+fn was_just_ready(node: &Node) -> bool {
+    let change = node.condition("Ready").and_then(|ready| ready.last_transition_time);
+    change.is_none_or(|time| Timestamp::now() < time + NODE_TIME)
+}
+
 /// Checks a node; `waits` if there is time for it to become Ready.
 fn node_problem(node: &Node, kubelet: &str, waits: bool) -> Option<Problem> {
     let name = node.name();
@@ -327,6 +337,17 @@ mod tests {
             check(node("v1.33.4", false), "1.33.4"),
             Some(("node w1: it is not Ready".to_owned(), true))
         );
+    }
+
+    #[test]
+    fn node_that_has_long_been_down_was_not_just_ready() {
+        let since = |seconds: u64| {
+            let time = Timestamp::now() - Duration::from_secs(seconds);
+            let ready = json!({"type": "Ready", "status": "Unknown", "lastTransitionTime": time});
+            Node::read(&json!({"status": {"conditions": [ready]}})).expect("a node")
+        };
+
+        assert!(was_just_ready(&since(0)) && !was_just_ready(&since(600)));
     }
 
     #[test]

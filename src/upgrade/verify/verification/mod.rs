@@ -30,6 +30,8 @@ pub(crate) struct Verification<'a> {
     pub exercises: bool,
     /// Whether the run has restored etcd.
     pub is_restored: bool,
+    /// The kubelets' Leases at a time since which the run has changed nothing. Default: those at the start of the verification.
+    pub leases: Option<&'a Leases>,
     pub progress: &'a (dyn Fn(String) + Sync),
 }
 
@@ -38,7 +40,10 @@ impl Verification<'_> {
     pub(crate) async fn run(&self) -> Result<(Survey, Comparison), ApiError> {
         (self.progress)("verifying the cluster".to_owned());
         // The kubelets renew their Leases during the other waits.
-        let leases = Leases::read(self.api).await?;
+        let leases = match self.leases {
+            Some(leases) => leases.clone(),
+            None => Leases::read(self.api).await?,
+        };
         let (survey, comparison) = self.health(self.options).await?;
         if !self.passes(&comparison) {
             return Ok((survey, comparison));
