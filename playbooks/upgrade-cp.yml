@@ -102,6 +102,9 @@
             - name: Test the new kube-proxy on one node
               proxy_test:
 
+            - name: Replace kube-proxy in the batches of the workers
+              proxy_waves: {hosts: "{{ kup.drains.workers }}", serial: "{{ kup.drains.serial }}"}
+
             - name: Replace kube-proxy on the other nodes
               kubeadm: {command: proxy}
 

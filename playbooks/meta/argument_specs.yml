@@ -561,6 +561,7 @@ argument_specs:
           - cluster_test.timeout
           - proxy_rollout.timeout
           - proxy_test.timeout
+          - proxy_waves.timeout
           - bluegreen_readiness.timeout
           - bluegreen_nodes.timeout
           - rehearsal_setup.timeout
@@ -578,10 +579,16 @@ argument_specs:
       shorten_outages:
         type: bool
         default: true
-        feeds: [kubeadm.shorten_outages, host_state.shorten_outages, node_settings.shorten_outages, static_pods.shorten_outages]
+        feeds:
+          - kubeadm.shorten_outages
+          - host_state.shorten_outages
+          - kubelet_status.shorten_outages
+          - node_settings.shorten_outages
+          - proxy_waves.enabled
+          - static_pods.shorten_outages
         description: >-
           Take [the shortcuts](guard.md#shorter-outages-of-the-api) that shorten an outage of the API server while
-          static pods are replaced.
+          static pods are replaced, and replace kube-proxy [in waves](guard.md#the-rollout-of-kube-proxy).
       node_test:
         type: bool
         default: true

@@ -20,6 +20,9 @@
     - name: Restore the labels and annotations that kubeadm has removed from nodes
       cluster_changes: {state: relabelled, version: "{{ kup.rollback.version }}"}
 
+    - name: Replace kube-proxy in the batches of the workers
+      proxy_waves: {hosts: "{{ kup.drains.workers }}", serial: "{{ kup.drains.serial }}", rollback: true}
+
     # Every living node has to run the previous version before the rollback counts as complete.
     - name: Wait until every node runs the restored kube-proxy
       proxy_rollout:

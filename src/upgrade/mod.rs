@@ -103,6 +103,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<guard::proxy_rollout::ProxyRollout>(),
     spec::<guard::proxy_sync::ProxySync>(),
     spec::<guard::proxy_test::ProxyTest>(),
+    spec::<guard::proxy_waves::ProxyWaves>(),
     spec::<guard::stop_request::StopRequest>(),
     spec::<path::UpgradePath>(),
     spec::<plan::action::UpgradePlan>(),

@@ -47,6 +47,7 @@ mod probes;
 mod progress;
 mod projects;
 mod proxies;
+mod proxy_waves;
 mod recreation;
 mod repairs;
 mod replays;

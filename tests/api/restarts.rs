@@ -1,8 +1,6 @@
 //! Programs that work, and could not start again. The scenario `latent_faults` has the real ones.
 
-use serde_json::json;
-
-use crate::cluster::{Cluster, Hold, Kind};
+use crate::cluster::{Cluster, Hold};
 use crate::support::versions::{new, old};
 use kup_node::start_host::{Cause, Obstacle, Program};
 
@@ -57,10 +55,7 @@ fn new_proxy_that_crashes_reaches_only_one_node() {
     cluster.deploy_kube_proxy(2);
     let before: Vec<_> = cluster.pods("kube-proxy").into_iter().map(|pod| pod.uid).collect();
     let kept = || cluster.pods("kube-proxy").iter().filter(|pod| before.contains(&pod.uid)).count();
-    // As the module `kubeadm` holds the rollout.
-    let containers = json!([{"name": "kube-proxy", "image": format!("kube-proxy:{}", new())}]);
-    let spec = json!({"updateStrategy": {"type": "OnDelete", "rollingUpdate": null}, "template": {"spec": {"containers": containers}}});
-    cluster.patch(Kind::DAEMON_SET, "kube-system/kube-proxy", json!({"spec": spec}));
+    hosts.hold_kube_proxy(new());
     cluster.hold("kube-proxy", Hold::NeedsToStart("missing"));
     let test = hosts.user(&cluster).tasks("cp1", "- {proxy_test: {timeout: 120}, become: true}");
 

@@ -18,6 +18,7 @@ pub(super) mod pressure;
 pub(super) mod proxy_rollout;
 pub(super) mod proxy_sync;
 pub(super) mod proxy_test;
+pub(super) mod proxy_waves;
 mod reason;
 pub(super) mod stop_request;
 mod workers;

@@ -34,8 +34,7 @@ enum First {
     /// The cluster has no pod to replace.
     Needless,
     Awaited(String),
-    Ready(Box<Pod>),
-    Crashed(Box<Pod>),
+    Started(Box<Pod>),
 }
 
 impl Action for ProxyTest {
@@ -54,31 +53,46 @@ impl Action for ProxyTest {
         let api = cluster::api(context).await?;
         let poll = Poll::new(self.timeout.seconds(), PAUSE);
 
-        let (pod, problem) = loop {
+        loop {
             match advance(&api).await? {
                 First::Needless => return Ok(Outcome::default()),
                 First::Awaited(state) if poll.has_expired() => {
                     return Err(Error::failed(format!("cannot roll out kube-proxy: {state}")));
                 }
                 First::Awaited(state) => context.progress(state),
-                First::Crashed(pod) => break (pod, "crashes"),
-                First::Ready(pod) => {
-                    match ProxySync::new(context, &api).still_follows(&pod.spec.node_name).await {
-                        true => return Ok(Outcome::default()),
-                        false => break (pod, "does not apply a new Service"),
-                    }
+                First::Started(pod) => {
+                    return test(context, &api, &[*pod]).await.map(|()| Outcome::default());
                 }
             }
             poll.pause().await;
-        };
-
-        let line = pod.last_line(&api).await.map(|line| format!(": {line}")).unwrap_or_default();
-        let host = context.node_names().await.host(&pod.spec.node_name).to_owned();
-        Err(Error::Failed(hinted!(
-            "cannot roll out kube-proxy: its new pod on {host} {problem}, so the other nodes keep theirs{line}";
-            hint: "correct the cause, run kubectl -n kube-system delete pod {}, and resume; or roll back", pod.metadata.name
-        )))
+        }
     }
+}
+
+/// Returns whether a new pod can be tested: it is ready, or has crashed.
+pub(super) fn has_started(pod: &Pod) -> bool {
+    pod.is_available() || pod.has_crashed()
+}
+
+/// Fails if one of these new pods has crashed, or if its node does not follow a new endpoint as it did before.
+pub(super) async fn test(context: &Context, api: &Api, pods: &[Pod]) -> Result<(), Error> {
+    let (pod, problem) = match pods.iter().find(|pod| !pod.is_available()) {
+        Some(pod) => (pod, "crashes"),
+        None => {
+            let nodes: Vec<_> = pods.iter().map(|pod| pod.spec.node_name.clone()).collect();
+            let stale = ProxySync::new(context, api).find_stale(&nodes).await;
+            let is_stale = |pod: &&Pod| stale.as_ref() == Some(&pod.spec.node_name);
+            let Some(pod) = pods.iter().find(is_stale) else { return Ok(()) };
+            (pod, "does not apply a new Service")
+        }
+    };
+
+    let line = pod.last_line(api).await.map(|line| format!(": {line}")).unwrap_or_default();
+    let host = context.node_names().await.host(&pod.spec.node_name).to_owned();
+    Err(Error::Failed(hinted!(
+        "cannot roll out kube-proxy: its new pod on {host} {problem}, so the other nodes keep theirs{line}";
+        hint: "correct the cause, run kubectl -n kube-system delete pod {}, and resume; or roll back", pod.metadata.name
+    )))
 }
 
 /// Looks for the first new pod, and deletes an old one if the DaemonSet has not done that before its hold.
@@ -93,9 +107,8 @@ async fn advance(api: &Api) -> Result<First, ApiError> {
     }
     if let Some(pod) = pods.iter().filter(is_new).max_by_key(|pod| pod.metadata.creation_timestamp)
     {
-        return Ok(match pod.is_available() {
-            true => First::Ready(Box::new(pod.clone())),
-            false if pod.has_crashed() => First::Crashed(Box::new(pod.clone())),
+        return Ok(match has_started(pod) {
+            true => First::Started(Box::new(pod.clone())),
             false => First::Awaited(format!("its new pod on {} is not ready", pod.spec.node_name)),
         });
     }

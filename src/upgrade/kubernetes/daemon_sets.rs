@@ -7,6 +7,8 @@ use crate::fingerprint::Fingerprint;
 use crate::objects::workload::{self, Kind, Workload};
 use crate::{Api, ApiError, Node, Pod, Query, placement, versions};
 use kup_host::version::Version;
+use kup_node::edits::proxy_hold;
+use kup_node::partial;
 
 type DaemonSet = Workload<Pod>;
 
@@ -25,6 +27,14 @@ pub async fn templates(api: &Api) -> Result<Vec<Pod>, ApiError> {
 /// Returns the DaemonSet of kube-proxy, if the cluster has it.
 pub async fn proxy(api: &Api) -> Result<Option<Workload<Pod>>, ApiError> {
     workload::find(api, Kind::DaemonSet, "kube-system", "kube-proxy").await
+}
+
+/// Returns the DaemonSet of kube-proxy with the strategy that it has when no run holds its rollout.
+pub async fn proxy_without_hold(api: &Api) -> Result<Option<Workload<Pod>>, ApiError> {
+    let path = Kind::DaemonSet.collection(Some("kube-system"))?.object("kube-proxy")?;
+    let Some(mut set) = api.fetch_at(&path).await? else { return Ok(None) };
+    proxy_hold::ignore(&mut set);
+    Ok(Some(partial::from_json(&set)))
 }
 
 /// Returns the version in the image of kube-proxy, unless the cluster has none, or hides it.

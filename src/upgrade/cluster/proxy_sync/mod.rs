@@ -169,17 +169,20 @@ impl<'a> ProxySync<'a> {
         Ok(true)
     }
 
-    /// Returns false if a node has followed a new endpoint before, and does not with its new proxy.
-    pub(crate) async fn still_follows(&self, node: &str) -> bool {
+    /// Returns one of these nodes that has followed a new endpoint before, and does not with its new proxy.
+    pub(crate) async fn find_stale(&self, nodes: &[String]) -> Option<String> {
         self.read_baseline().await;
-        if self.with_memory(|memory| memory.followed.get(node) != Some(&true)) {
-            return true;
+        let followed = self.with_memory(|memory| memory.followed.clone());
+        let deadline = Instant::now() + BACK_OFF;
+        let probed = nodes.iter().filter(|node| followed.get(*node) == Some(&true));
+        let deadlines: BTreeMap<_, _> = probed.map(|node| (node.clone(), deadline)).collect();
+        if deadlines.is_empty() {
+            return None;
         }
 
         // The wait for all nodes reports a probe that is impossible.
-        let deadlines = [(node.to_owned(), Instant::now() + BACK_OFF)].into();
-        let seen = probe::run(self.context, self.api, deadlines).await;
-        !seen.is_ok_and(|seen| seen.get(node) == Some(&Seen::Stale))
+        let seen = probe::run(self.context, self.api, deadlines).await.ok()?;
+        seen.into_iter().find(|(_, result)| *result == Seen::Stale).map(|(node, _)| node)
     }
 
     /// Asks the control plane nodes for their last restart. Returns whether one of them runs an API server.

@@ -53,6 +53,7 @@ partial::structs! {
 
     struct RollingUpdate {
         max_surge: Option<IntOrString>,
+        max_unavailable: Option<IntOrString>,
     }
 
     pub struct Status {
@@ -161,6 +162,13 @@ impl<T: Default> Workload<T> {
     /// Returns whether a changed template reaches a pod only when somebody deletes it.
     pub fn is_updated_on_delete(&self) -> bool {
         self.spec.strategy.r#type == "OnDelete"
+    }
+
+    /// Returns whether a DaemonSet replaces one pod after another without a pause, as it does by default.
+    pub fn has_default_pace(&self) -> bool {
+        matches!(self.spec.strategy.rolling_update.max_unavailable, Some(IntOrString::Int(1)))
+            && !self.is_updated_on_delete()
+            && self.spec.min_ready_seconds == 0
     }
 
     /// Returns whether a rollout of a Deployment runs additional pods.

@@ -16,7 +16,7 @@ pub mod keeping;
 mod mounts;
 pub mod patches;
 mod ports;
-pub(crate) mod proxy_hold;
+pub mod proxy_hold;
 pub mod record;
 pub mod render;
 pub mod survey;

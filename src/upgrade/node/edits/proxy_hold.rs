@@ -38,7 +38,7 @@ pub(crate) fn end(kubectl: &Kubectl) -> Result<bool, Failure> {
 }
 
 /// Removes the hold from a copy of an object, so that it is not taken for an edit.
-pub(crate) fn ignore(object: &mut Json) {
+pub fn ignore(object: &mut Json) {
     let Some(strategy) = held_strategy(object) else { return };
 
     if let Some(own) = object.pointer_mut(STRATEGY) {

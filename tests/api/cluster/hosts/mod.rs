@@ -3,6 +3,7 @@
 
 mod agent;
 mod faults;
+mod kube_proxy;
 mod lock_files;
 mod modules;
 mod objects;
@@ -16,6 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::thread;
+use std::time::Duration;
 
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::{Failure, Reply};
@@ -75,6 +78,10 @@ struct Script {
     /// The records of the Nodes from before a restore, by host.
     rosters: BTreeMap<String, serde_json::Value>,
     proxies: Proxies,
+    /// Whether kubeadm upgrades kube-proxy.
+    manages_proxy: bool,
+    /// Returns the time that a call takes.
+    pace: fn(&Request) -> Duration,
     objects: Objects,
     files: Files,
     admin_conf: String,
@@ -181,6 +188,8 @@ impl Cluster {
             violations: Vec::new(),
             rosters: BTreeMap::new(),
             proxies: Proxies::default(),
+            manages_proxy: false,
+            pace: |_| Duration::ZERO,
             objects: Objects::create(self),
             files: Files::create(),
             admin_conf: self.control_plane.kubeconfig.clone(),
@@ -189,6 +198,14 @@ impl Cluster {
         let shared = (script.clone(), pause.clone());
         let port = agent::serve(move |host, request| {
             shared.1.admit(host, &request.module);
+
+            // Other hosts answer during these waits.
+            let pace = lock(&shared.0).pace;
+            thread::sleep(pace(request));
+            if kube_proxy::awaits_rollout(request) {
+                let objects = lock(&shared.0).objects.clone();
+                objects.release_proxy();
+            }
             lock(&shared.0).answer(host, request)
         });
 
@@ -268,6 +285,11 @@ impl Hosts {
     /// Adds a version to the package repositories.
     pub(crate) fn offer(&self, version: &str) {
         lock(&self.script).offered.push(version.to_owned());
+    }
+
+    /// Lets calls take time, for a benchmark.
+    pub(crate) fn set_pace(&self, pace: fn(&Request) -> Duration) {
+        lock(&self.script).pace = pace;
     }
 
     /// Lets a call fail once.

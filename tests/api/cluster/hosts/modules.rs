@@ -138,8 +138,13 @@ impl Script {
                 self.run_kubeadm(name, host, arguments)?;
                 let holds_coredns = arguments["hold_coredns"] == true && self.proxies.interrupt();
                 self.proxies.holds_coredns |= holds_coredns;
-                json!({"holds_coredns": holds_coredns})
+                let holds_proxy = self.manages_proxy && arguments["hold_proxy"] == true;
+                if holds_proxy {
+                    self.objects.hold_proxy(&host.packages["kubeadm"]);
+                }
+                json!({"holds_coredns": holds_coredns, "holds_proxy": holds_proxy})
             }
+            ("kubeadm", Some("proxy")) => json!({}),
             ("kubeadm", Some("coredns")) => {
                 self.check_proxies("CoreDNS was upgraded");
                 self.proxies.holds_coredns = false;

@@ -12,6 +12,7 @@ use kup_node::layout::COMPONENTS;
 const CONFIGURATION: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
 const ENDPOINT: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
 
+#[derive(Clone)]
 pub(super) struct Objects {
     client: Client,
     /// Address of the API server.
@@ -122,11 +123,11 @@ impl Objects {
         }
     }
 
-    fn patch(&self, path: &str, patch: &Json) {
+    pub(super) fn patch(&self, path: &str, patch: &Json) {
         self.send(Method::PATCH, path, MERGE, patch);
     }
 
-    fn send(&self, method: Method, path: &str, format: &str, body: &Json) -> Json {
+    pub(super) fn send(&self, method: Method, path: &str, format: &str, body: &Json) -> Json {
         let sent = self.client.runtime.block_on(self.client.send(method, path, format, body));
         sent.unwrap_or_else(|error| panic!("{path}: {error}"))
     }
