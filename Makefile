@@ -38,7 +38,7 @@ test-dist: deps dist
 # make bench SHAPES="tasks20 hosts100" measures these shapes; bench/run -l lists them.
 bench: build
 	bench/run $(SHAPES)
-	$(if $(SHAPES),,bench/gate && bench/outage && bench/pools)
+	$(if $(SHAPES),,bench/gate && bench/outage && bench/pools && bench/commands)
 
 instructions: build
 	bench/instructions
