@@ -67,6 +67,7 @@ fn cause(root: Root, began: SystemTime) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::layout::API_SERVER;
     use crate::layout::ETCD;
     use crate::testing::FakeNode;
 

@@ -22,6 +22,8 @@ use kup_host::module_utils::processes;
 
 /// Time for which a leader can still run next to its successor: a new kubelet starts its pods before it ends the old ones.
 const OVERLAP: Duration = Duration::from_secs(10);
+/// Label of the Lease of an API server.
+const HOST_NAME: &str = "kubernetes.io/hostname";
 const LEASES: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
 
 #[derive(Deserialize)]
@@ -104,7 +106,7 @@ fn release(
 fn has_own_name(api: &impl Api, component: &str, leases: &[Lease]) -> bool {
     let pods: Option<List<IgnoredAny>> =
         api.get(&format!("{PODS}?labelSelector=component%3D{component}"));
-    let names = leases.iter().filter_map(|lease| lease.metadata.label("kubernetes.io/hostname"));
+    let names = leases.iter().filter_map(|lease| lease.metadata.label(HOST_NAME));
     let names: BTreeSet<_> = names.map(str::to_lowercase).collect();
     pods.is_some_and(|pods| pods.items.len() <= names.len().max(1))
 }
@@ -120,9 +122,8 @@ mod tests {
 
     /// Returns whether cp1 releases a Lease that was acquired at second 50, and renewed at 100. `hosts` has the name of each control plane node's host.
     fn is_released(holder: &str, starts: &[Option<u64>], hosts: &[&str]) -> bool {
-        let servers = hosts.iter().map(
-            |host| json!({"metadata": {"labels": {"kubernetes.io/hostname": host}}, "spec": {}}),
-        );
+        let servers =
+            hosts.iter().map(|host| json!({"metadata": {"labels": {HOST_NAME: host}}, "spec": {}}));
         let own = json!({"metadata": {"name": COMPONENT, "resourceVersion": "7"},
             "spec": {"holderIdentity": holder, "acquireTime": "1970-01-01T00:00:50.000000Z", "renewTime": "1970-01-01T00:01:40.000000Z"}});
         let leases: Vec<_> = servers.chain([own]).collect();
