@@ -69,6 +69,7 @@ mod secret_arguments;
 mod setting_forms;
 mod setting_readers;
 mod settings;
+mod silent_hosts;
 mod source;
 #[path = "../support/mod.rs"]
 mod support;

@@ -1,8 +1,11 @@
 //! The choice among the control plane nodes. None of them is special: the first one that works is used.
 
 use std::collections::HashSet;
+use std::pin::pin;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
+use futures::future::{Either, join_all, select};
 use jiff::Timestamp;
 
 use crate::actions::{Context, Error, Failure, FailureKind, Remote, hinted};
@@ -10,6 +13,9 @@ use crate::secret::Secret;
 use crate::upgrade::cluster::{self, ClusterContext};
 use kup_node::layout::ADMIN_CONF;
 use kup_node::{certificate, kubeconfig};
+
+/// Time in which a host usually answers.
+const USUAL: Duration = Duration::from_secs(2);
 
 /// Control plane nodes that have not answered in this run. They are tried last, because each attempt takes seconds.
 #[derive(Debug, Default)]
@@ -33,18 +39,41 @@ impl SilentHosts {
     }
 }
 
+/// Returns the positions of the hosts that may answer, and the errors of the others. While the first host takes long, the others are
+/// tried too, so that their time limits do not add up.
+pub(super) async fn candidates(context: &Context, planes: &[Remote]) -> (Vec<usize>, Vec<Error>) {
+    let Some((first, others)) = planes.split_first() else { return Default::default() };
+    let mut first = pin!(connect(context, first));
+    let others = pin!(join_all(others.iter().map(|other| connect(context, other))));
+
+    let answers = match tokio::time::timeout(USUAL, &mut first).await {
+        Ok(answer) => vec![answer],
+        Err(_) => match select(first, others).await {
+            Either::Left((Ok(()), _)) => Vec::new(),
+            Either::Left((answer, others)) => [answer].into_iter().chain(others.await).collect(),
+            Either::Right((others, first)) => [first.await].into_iter().chain(others).collect(),
+        },
+    };
+    let positions =
+        (0..planes.len()).filter(|at| answers.get(*at).is_none_or(Result::is_ok)).collect();
+    (positions, answers.into_iter().filter_map(Result::err).collect())
+}
+
+async fn connect(context: &Context, remote: &Remote) -> Result<(), Error> {
+    let answer = remote.agent().await.map(drop).map_err(Error::from);
+    context.clusters().silent_hosts.record(&remote.host, &answer);
+    answer
+}
+
 /// Returns the first of these hosts that answers.
 pub(crate) async fn first_reachable(
     context: &Context,
     planes: Vec<Remote>,
 ) -> Result<Remote, Error> {
-    let mut errors = Vec::new();
-    for remote in planes {
-        let agent = remote.agent().await;
-        let answer = agent.map_err(Error::from);
-        context.clusters().silent_hosts.record(&remote.host, &answer);
-        match answer {
-            Ok(_) => return Ok(remote),
+    let (positions, mut errors) = candidates(context, &planes).await;
+    for remote in positions.into_iter().map(|at| &planes[at]) {
+        match connect(context, remote).await {
+            Ok(()) => return Ok(remote.clone()),
             Err(error) => errors.push(error),
         }
     }
@@ -53,10 +82,11 @@ pub(crate) async fn first_reachable(
 
 /// Returns the first control plane node of the task's cluster that has a valid admin.conf, and that file.
 pub(crate) async fn first_working(context: &Context) -> Result<(Remote, Secret), Error> {
-    let mut errors = Vec::new();
-    for remote in cluster::control_planes_of(context, context.access.kubeconfig.as_deref())? {
-        match valid_admin_conf(context, &remote).await {
-            Ok(kubeconfig) => return Ok((remote, kubeconfig)),
+    let planes = cluster::control_planes_of(context, context.access.kubeconfig.as_deref())?;
+    let (positions, mut errors) = candidates(context, &planes).await;
+    for remote in positions.into_iter().map(|at| &planes[at]) {
+        match valid_admin_conf(context, remote).await {
+            Ok(kubeconfig) => return Ok((remote.clone(), kubeconfig)),
             Err(error) => errors.push(error),
         }
     }

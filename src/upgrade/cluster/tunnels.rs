@@ -37,8 +37,9 @@ struct CurrentTunnel {
 impl Tunnels {
     /// Opens a tunnel through the first control plane node whose admin.conf the API does not reject.
     pub(super) async fn open(context: &Context, planes: Vec<Remote>) -> Result<Api, Error> {
-        let mut errors = Vec::new();
-        for (plane, remote) in planes.iter().enumerate() {
+        let (positions, mut errors) = control_planes::candidates(context, &planes).await;
+        for plane in positions {
+            let remote = &planes[plane];
             let (tunnels, client) = match Self::through(context, &planes, plane).await {
                 Ok(opened) => opened,
                 Err(error) => {
