@@ -10,7 +10,6 @@ use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::admin::{Admin, Api, PODS};
@@ -29,6 +28,17 @@ const LEASES: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases
 #[derive(Deserialize)]
 struct List<T> {
     items: Vec<T>,
+}
+
+#[derive(Deserialize)]
+struct Pod {
+    metadata: ObjectMeta,
+}
+
+/// The names of this host and of its node.
+struct Names {
+    host: String,
+    node: String,
 }
 
 #[derive(Deserialize)]
@@ -58,7 +68,7 @@ impl Spec {
 
 /// Releases the Leases of this host's leaders that are gone. Any other expires by itself, also if the API does not answer.
 pub(crate) fn release_abandoned(root: Root) {
-    let Some(admin) = Admin::new(root) else { return };
+    let Some((admin, node)) = Admin::new(root).zip(kubelet::registered_name()) else { return };
 
     // The process of another program, such as a wrapper, would not be found.
     let is_candidate = |component: &Component| {
@@ -68,7 +78,7 @@ pub(crate) fn release_abandoned(root: Root) {
     };
     let candidates = Component::all(root).into_iter().filter(is_candidate);
     let names: Vec<_> = candidates.map(|component| component.name).collect();
-    release(&admin, &kubelet::host_name(), &names, |name| {
+    release(&admin, &Names { host: kubelet::host_name(), node }, &names, |name| {
         static_pod::running(name).into_iter().map(processes::started).collect()
     });
 }
@@ -76,7 +86,7 @@ pub(crate) fn release_abandoned(root: Root) {
 /// `starts` returns when each process of a component has started, if that is known.
 fn release(
     api: &impl Api,
-    host: &str,
+    own: &Names,
     components: &[&str],
     starts: impl Fn(&str) -> Vec<Option<SystemTime>>,
 ) {
@@ -85,11 +95,11 @@ fn release(
     for lease in items.iter().filter(|lease| components.contains(&lease.metadata.name.as_str())) {
         let ObjectMeta { name, resource_version, .. } = &lease.metadata;
         let holder = lease.spec.holder_identity.rsplit_once('_');
-        let is_own = holder.is_some_and(|(holder, _)| holder.eq_ignore_ascii_case(host));
+        let is_own = holder.is_some_and(|(holder, _)| holder.eq_ignore_ascii_case(&own.host));
         let is_gone = |latest| starts(name).iter().all(|start| *start > Some(latest));
         if !is_own
             || !lease.spec.latest_start().is_some_and(is_gone)
-            || !has_own_name(api, name, &items)
+            || !has_own_name(api, name, &own.node, &items)
         {
             continue;
         }
@@ -103,12 +113,14 @@ fn release(
 
 /// Returns whether each host that runs a component has another name. Hosts can share one if their nodes' names are overridden. From
 /// 1.26 on, each API server has a Lease with the name of its host.
-fn has_own_name(api: &impl Api, component: &str, leases: &[Lease]) -> bool {
-    let pods: Option<List<IgnoredAny>> =
-        api.get(&format!("{PODS}?labelSelector=component%3D{component}"));
+fn has_own_name(api: &impl Api, component: &str, node: &str, leases: &[Lease]) -> bool {
+    let pods: Option<List<Pod>> = api.get(&format!("{PODS}?labelSelector=component%3D{component}"));
     let names = leases.iter().filter_map(|lease| lease.metadata.label(HOST_NAME));
     let names: BTreeSet<_> = names.map(str::to_lowercase).collect();
-    pods.is_some_and(|pods| pods.items.len() <= names.len().max(1))
+
+    // The mirror pod of this node is missing for a moment when it is replaced.
+    let is_other = |pod: &&Pod| pod.metadata.name != format!("{component}-{node}");
+    pods.is_some_and(|pods| pods.items.iter().filter(is_other).count() < names.len().max(1))
 }
 
 #[cfg(test)]
@@ -126,16 +138,20 @@ mod tests {
             hosts.iter().map(|host| json!({"metadata": {"labels": {HOST_NAME: host}}, "spec": {}}));
         let own = json!({"metadata": {"name": COMPONENT, "resourceVersion": "7"},
             "spec": {"holderIdentity": holder, "acquireTime": "1970-01-01T00:00:50.000000Z", "renewTime": "1970-01-01T00:01:40.000000Z"}});
+        let others = vec![json!({"metadata": {"name": "another"}}); hosts.len() - 1];
         let leases: Vec<_> = servers.chain([own]).collect();
         let list = |_: &str, path: &str| {
-            Some(json!({"items": if path == LEASES { json!(leases) } else { json!(hosts) }}))
+            Some(json!({"items": if path == LEASES { json!(leases) } else { json!(others) }}))
         };
         let api = Scripted(list, RefCell::default());
         let time = |seconds| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
 
-        release(&api, "cp1", &[COMPONENT], |_| {
-            starts.iter().map(|start| start.map(time)).collect()
-        });
+        release(
+            &api,
+            &Names { host: "cp1".to_owned(), node: "cp1".to_owned() },
+            &[COMPONENT],
+            |_| starts.iter().map(|start| start.map(time)).collect(),
+        );
 
         let patch = json!({"metadata": {"resourceVersion": "7"}, "spec": {"holderIdentity": ""}});
         api.1.take() == [("PATCH".to_owned(), patch)]
