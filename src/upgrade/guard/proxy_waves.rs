@@ -106,9 +106,10 @@ impl Rollout<'_> {
     async fn run(&self, waves: &[Vec<String>]) -> Result<bool, Error> {
         let pods = pods_on_ready_nodes(&self.api, &self.nodes).await?;
         let is_done = |pod: &Pod| self.is_new(pod) && pod.is_available();
-        // An earlier run can have stopped at a new pod that does not work.
+        // An earlier run can have stopped at a new pod that does not work. An old one that does not is left to the DaemonSet.
+        let is_open = |pod: &Pod| self.is_new(pod) != pod.is_available();
         let is_due =
-            |node: &&String| pods.iter().any(|pod| pod.spec.node_name == **node && !is_done(pod));
+            |node: &&String| pods.iter().any(|pod| pod.spec.node_name == **node && is_open(pod));
         let mut waves: Vec<Vec<_>> =
             waves.iter().map(|wave| wave.iter().filter(is_due).cloned().collect()).collect();
         waves.retain(|wave| !wave.is_empty());
