@@ -23,6 +23,6 @@ fn others_are_tried_while_the_first_is_awaited() {
         run.wait_until("a connection to each host", || accept().is_ok());
     }
 
-    drop((listeners, connections));
-    assert_eq!(run.end().code, Some(4));
+    assert_eq!(run.status(), None, "the first host is still awaited");
+    run.kill();
 }

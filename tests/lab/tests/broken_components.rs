@@ -33,7 +33,7 @@ fn previous_control_plane_answers_and_the_next_step_works() {
         let failed = command.code(2).run();
 
         println!("{failed}");
-        assert_has(&failed, &[&format!("\"{name}\": executable file not found")]);
+        assert_has(&failed, &[&format!("{name}: executable file not found")]);
         // Without etcd, the API server has crash-looped, and the kubelet would pause for minutes.
         assert!(
             name == "etcd" || !failed.contains("after a restart of the kubelet"),

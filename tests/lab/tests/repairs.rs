@@ -1,20 +1,10 @@
 //! Certificates, settings and etcd of a single control plane node.
 
-use crate::harness::repairs::{self, PROCESSES};
-use crate::harness::settings::{reconfigure, with_flag};
-use crate::harness::{Lab, assert_has};
+use crate::harness::{Lab, repairs};
 
 #[test]
 fn full_database_accepts_writes_again() {
     repairs::defragment_full_database(&Lab::new(1, 1));
-}
-
-#[test]
-fn reconfigured_flag_runs_and_is_exported() {
-    let lab = Lab::new(1, 1);
-    reconfigure(&lab, &Lab::user(), &with_flag("scheduler", "kube-api-burst", "77")).run();
-    assert_has(&lab.ssh("cp1", PROCESSES), &["--kube-api-burst=77"]);
-    lab.kup("reconfigure --export").stdout_contains("kube-api-burst").run();
 }
 
 #[test]

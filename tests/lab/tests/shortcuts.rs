@@ -52,4 +52,6 @@ fn each_shortcut_works_or_falls_back() {
 
     let log = change(&lab, &with("controllerManager", "2"), "-e shorten_outages=false");
     assert!(![WOKEN, RELEASED, "signal sent"].iter().any(|line| log.contains(line)), "{log}");
+    assert_has(&lab.ssh("cp1", "pgrep -a -f '^kube-controller-manager '"), &["--v=2"]);
+    lab.kup("reconfigure --export").stdout_contains("snapshot-count").run();
 }
