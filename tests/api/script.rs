@@ -14,10 +14,12 @@ const APPS: [&str; 3] = ["api", "queue", "web"];
 /// Time in which each evicted pod terminates.
 const GRACE_SECONDS: u32 = 10;
 
-// The times of both contenders: docs/benchmarks.md.
-const APPLY: Duration = Duration::from_secs(60);
+// The times that each contender takes on the lab: docs/benchmarks.md.
+const APPLY: Duration = Duration::from_secs(37);
+const APPLY_BY_HAND: Duration = Duration::from_secs(165);
 const NODE: Duration = Duration::from_secs(1);
-const PACKAGES: Duration = Duration::from_secs(3);
+const DOWNLOAD: Duration = Duration::from_secs(2);
+const INSTALLATION: Duration = Duration::from_secs(1);
 const PROXY: Duration = Duration::from_millis(2400);
 // Steps that only kup-play has.
 const TRIAL: Duration = Duration::from_secs(8);
@@ -69,7 +71,9 @@ fn pace(request: &Request) -> Duration {
     match (request.module.as_str(), operation.iter().find_map(|word| word.as_str())) {
         ("kubeadm", Some("apply")) => APPLY,
         ("kubeadm", Some("node")) => NODE,
-        ("kube_packages", None | Some("downloaded" | "installed")) => PACKAGES,
+        // The script has two downloads for these packages.
+        ("kube_packages", Some("downloaded")) => 2 * DOWNLOAD,
+        ("kube_packages", None | Some("installed")) => INSTALLATION,
         ("trial_host", _) => TRIAL,
         ("kubelet_status", _) if argument("settle") == true => NEW_KUBELET,
         _ => Duration::ZERO,
@@ -80,14 +84,14 @@ fn pace(request: &Request) -> Duration {
 fn with_script(cluster: &Cluster, _: &Hosts, nodes: &[&str]) {
     let kubectl = cluster.kubectl();
     for node in nodes {
-        sleep(PACKAGES + if *node == "cp1" { APPLY } else { NODE });
+        sleep(DOWNLOAD + INSTALLATION + if *node == "cp1" { APPLY_BY_HAND } else { NODE });
         if *node == "cp1" {
             let image = format!("kube-proxy=kube-proxy:{}", new());
             kubectl.args("-n kube-system set image daemonset/kube-proxy").arg(image).run();
         }
 
         kubectl.args("drain --ignore-daemonsets").arg(node).run();
-        sleep(PACKAGES);
+        sleep(DOWNLOAD + INSTALLATION);
         kubectl.arg("uncordon").arg(node).run();
     }
 }
