@@ -1,7 +1,7 @@
 //! Lets the kubelet start a replaced static pod as soon as its predecessor has finished.
 //!
 //! The kubelet looks only every 10 to 15 seconds whether it has. But it starts a pod whose manifest has left and returned within two
-//! seconds. The pods' cgroups show how far it is: it removes that of a pod last, and creates that of the next one first.
+//! seconds. The pods' cgroups show how far it is: it removes a pod's cgroup last, and creates the next one's first.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -75,7 +75,7 @@ fn static_pods(top: &Path) -> BTreeSet<String> {
     groups.filter_map(|group| uid(&group)).collect()
 }
 
-/// Returns the UID in `podUID` or `kubepods-burstable-podUID.slice`. Only that of a static pod has no separators.
+/// Returns the UID in `podUID` or `kubepods-burstable-podUID.slice`. Only a static pod's UID has no separators.
 fn uid(group: &Path) -> Option<String> {
     let (_, uid) = stem(group).rsplit_once("pod")?;
     (uid.len() == 32 && uid.bytes().all(|byte| byte.is_ascii_hexdigit())).then(|| uid.to_owned())
