@@ -77,7 +77,7 @@ fn abandoned_clients(etcd: &Pod) -> Vec<Connection> {
 struct Kubelet<'a> {
     root: Root<'a>,
     cgroups: Option<&'a Cgroups>,
-    /// The directory in which it creates that of a pod, right after its request.
+    /// The parent of the pods' directories. It creates one right after its request.
     pods: PathBuf,
     patience: Duration,
     /// The last time at which it did not wait.

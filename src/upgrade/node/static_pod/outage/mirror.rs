@@ -1,6 +1,6 @@
 //! Lets the kubelet report a new etcd or API server at once. kubeadm waits for that report.
 //!
-//! The kubelet sends the statuses that an outage has held back every ten seconds, or when that of any pod changes. So it gets a pod
+//! The kubelet sends the statuses that an outage has held back every ten seconds, or when any pod's status changes. So it gets a pod
 //! that it refuses. The report is still its own.
 
 use std::time::Duration;

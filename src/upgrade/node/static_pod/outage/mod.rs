@@ -46,7 +46,7 @@ pub(crate) fn follow<T>(shorten: bool, upgrade: impl FnOnce() -> T) -> (T, Optio
     })
 }
 
-/// Restores manifests. With `shorten`, and if that of the API server changes, waits until the server is ready and the kubelet
+/// Restores manifests. With `shorten`, and if the API server's changes, waits until the server is ready and the kubelet
 /// uses it, or until it takes too long. Also returns how long the API server was away.
 pub(crate) fn replace_manifests<T>(
     shorten: bool,
