@@ -66,7 +66,7 @@ impl Spec {
     }
 }
 
-/// Releases the Leases of this host's leaders that are gone. Any other expires by itself, also if the API does not answer.
+/// Releases the Leases of this host's leaders that are gone. If the API does not answer, they expire by themselves.
 pub(crate) fn release_abandoned(root: Root) {
     let Some((admin, node)) = Admin::new(root).zip(kubelet::registered_name()) else { return };
 

@@ -120,7 +120,7 @@ fn with_shortcuts<T>(host: &Host, work: impl FnOnce() -> T) -> T {
 }
 
 /// Replaces manifests, terminates their pods, and restarts the kubelet. One that has not reached the API since its start
-/// neither stops the replaced pods, nor starts the restored ones. `processes` returns those of a component.
+/// neither stops the replaced pods, nor starts the restored ones. `processes` returns a component's processes.
 fn replace_without_api<T>(
     root: Root,
     processes: impl Fn(&str) -> Vec<u32>,

@@ -57,7 +57,7 @@ impl Look {
         Some(Self { body: Body(writer), traces })
     }
 
-    /// Returns false also if the server does not tell, as with `--profiling=false`.
+    /// Returns false if the server has other work, or refuses the request, as with `--profiling=false`.
     pub(super) fn finds_only_watches(self) -> bool {
         drop(self.body);
         self.traces.join().ok().flatten().is_some_and(|traces| has_only_watches(&traces))
