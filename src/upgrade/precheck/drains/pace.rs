@@ -13,9 +13,9 @@ use crate::upgrade::precheck::input::{Cluster, World};
 /// workers, from the figures in docs/versions.md.
 const CONTROL_PLANE: u64 = 170;
 const BATCH: u64 = 45;
-/// Seconds for each node in the rollout of kube-proxy, which takes them one after another.
+/// Seconds for each turn in the rollout of kube-proxy: a batch, or a node that is in none.
 const PROXY: u64 = 5;
-/// A pod that has become ready this long after its creation has probably been restarted.
+/// A pod that has become ready this long after its creation has probably been ready before.
 const LONGEST_START: Duration = Duration::from_mins(15);
 
 /// The PodDisruptionBudget for which a batch mostly waits.
@@ -30,7 +30,7 @@ pub(super) struct Pace<'a> {
     /// Seconds that the fastest pod of each workload has needed to become ready.
     starts: HashMap<String, u64>,
     soak: u64,
-    nodes: u64,
+    proxy_turns: u64,
 }
 
 impl<'a> Pace<'a> {
@@ -45,11 +45,13 @@ impl<'a> Pace<'a> {
                 *fastest = time.as_secs().min(*fastest);
             }
         }
+        let batches = &world.plan.batches;
+        let others = cluster.nodes.len().saturating_sub(batches.iter().map(Vec::len).sum());
         Self {
             budgets: Budgets::new(cluster),
             starts,
             soak: world.plan.soak.as_secs(),
-            nodes: cluster.nodes.len() as u64,
+            proxy_turns: (batches.len() + others) as u64,
         }
     }
 
@@ -85,7 +87,7 @@ impl<'a> Pace<'a> {
         is_last: bool,
     ) -> (usize, Option<SlowBudget>) {
         let own = match (is_control_plane, is_last) {
-            (true, true) => CONTROL_PLANE + PROXY * self.nodes,
+            (true, true) => CONTROL_PLANE + PROXY * self.proxy_turns,
             (true, false) => CONTROL_PLANE,
             (false, true) => BATCH,
             (false, false) => BATCH + self.soak,

@@ -272,6 +272,40 @@ mod tests {
     }
 
     #[test]
+    fn time_until_a_reboot_is_not_the_time_of_a_start() {
+        let estimate = |restarts: u32| {
+            let mut pod = pod("a", "w1");
+            pod["metadata"]["creationTimestamp"] = json!("2025-01-01T00:00:00Z");
+            pod["status"]["conditions"][0]["lastTransitionTime"] = json!("2025-01-01T00:10:00Z");
+            pod["status"]["containerStatuses"] = json!([{"name": "a", "restartCount": restarts}]);
+            let mut cluster = cluster();
+            (cluster.nodes, cluster.pods) = (vec![node("w1", "v1.20.2")], vec![typed(&pod)]);
+            let mut world = world("1.21.2", &[], &["w1"]);
+            world.cluster = Ok(cluster);
+            minutes(&from_world(&world), true)
+        };
+
+        assert_eq!([estimate(0), estimate(1)], [11, 1]);
+    }
+
+    #[test]
+    fn kube_proxy_takes_a_turn_for_each_batch_and_each_other_node() {
+        let names: Vec<_> = (0..120).map(|number| format!("w{number:03}")).collect();
+        let estimate = |batches: &[Vec<String>]| {
+            let mut world = world("1.21.2", &["cp1"], &[]);
+            world.plan.batches.extend_from_slice(batches);
+            let mut cluster = cluster();
+            let all = names.iter().map(String::as_str).chain(["cp1"]);
+            cluster.nodes = all.map(|name| node(name, "v1.20.2")).collect();
+            world.cluster = Ok(cluster);
+            from_world(&world)[0].minutes
+        };
+
+        let quarters: Vec<_> = names.chunks(30).map(<[_]>::to_vec).collect();
+        assert_eq!([estimate(&quarters), estimate(&[])], [3, 13]);
+    }
+
+    #[test]
     fn steps_name_nodes_to_upgrade_and_pods_that_move() {
         let mut world = world("1.21.2", &["cp1"], &["w1", "w2", "w3"]);
         world.plan.batches = [&["cp1"][..], &["w1"], &["w2", "w3"]]

@@ -25,6 +25,8 @@ pub(super) struct Runs {
     /// End of the last short run of a container that has restarted often.
     repeated_crash: Option<Timestamp>,
     last_crash: Option<Box<Crash>>,
+    /// Whether a container has restarted, after a crash or a reboot.
+    pub(super) has_restarted: bool,
     /// Start of the youngest container that runs.
     started: Option<Timestamp>,
     /// Reason why a container cannot start, such as `ImagePullBackOff`.
@@ -66,6 +68,7 @@ impl From<Vec<ContainerStatus>> for Runs {
             last_crash: crashes
                 .map(|(_, crash)| Box::new(crash))
                 .max_by_key(|crash| crash.finished),
+            has_restarted: containers.iter().any(|container| container.restart_count > 0),
             started: containers.iter().filter_map(ContainerStatus::running_since).max(),
             obstacle: containers.iter().find_map(ContainerStatus::obstacle).map(Box::from),
         }

@@ -423,9 +423,10 @@ impl Pod {
         self.containers().any(|container| container.lifecycle.pre_stop.is_some())
     }
 
-    /// Returns the time from its creation until it was last seen to become ready.
+    /// Returns the time from its creation until it became ready, unless a container has restarted since.
     pub fn time_to_ready(&self) -> Option<SignedDuration> {
-        let since = self.status.conditions.since.filter(|_| self.is_ready())?;
+        let is_first = self.is_ready() && !self.status.container_statuses.has_restarted;
+        let since = self.status.conditions.since.filter(|_| is_first)?;
         Some(since.duration_since(self.metadata.creation_timestamp?))
     }
 
