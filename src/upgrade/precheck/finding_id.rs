@@ -235,11 +235,10 @@ mod tests {
 
     #[test]
     fn descriptions_have_the_versions_of_the_tables() {
-        use kup_node::releases::{COMPLETE_TO, DEFECTS, KNOWN_TO};
+        use kup_node::releases::{COMPLETE_TO, DEFECTS};
 
         let unknown = &Id::TargetUnknown.description().seen;
         assert!(unknown.contains(&format!("complete up to 1.{COMPLETE_TO}")), "{unknown}");
-        assert_eq!(unknown.contains(&format!("know 1.{KNOWN_TO} from")), KNOWN_TO > COMPLETE_TO);
 
         let defects = &Id::TargetDefect.description().why;
         for defect in DEFECTS {

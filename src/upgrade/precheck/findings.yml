@@ -76,8 +76,7 @@ target-unknown:
   severity: warning
   loss: none
   seen: >-
-    The target is newer than kup-play's tables of removed settings and API versions, which are complete up to 1.37, and
-    know 1.38 from its pre-releases.
+    The target is newer than kup-play's tables of removed settings and API versions, which are complete up to 1.38.
   why: The target may refuse settings or lack API versions that the precheck does not report.
   fix: >-
     Use a newer version of kup-play, or run `kup-play trial --to VERSION`, which starts the target on a copy of the
@@ -584,7 +583,7 @@ not-checked:
 
 setting-removed:
   severity: >-
-    error; warning for flags that the upgrade removes from a manifest, for containerd, and for what is not confirmed;
+    error; warning for flags that the upgrade removes from a manifest, and for containerd;
     info for kubeadm's feature gates
   loss: none
   seen: >-

@@ -34,7 +34,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let fix = reconfigure("remove them", &world.plan.options);
     for (component, section) in STATIC_PODS {
         let problems = upgrade.problems(component, extra.get(component).into_iter().flatten());
-        found.extend(problems.findings(
+        found.extend(problems.finding(
             "kubeadm-config",
             &format!("{section}.extraArgs"),
             component,
@@ -45,7 +45,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     for (name, gates) in &cluster.feature_gates {
         let component = if name == "kube-proxy" { name } else { "kubelet" };
         let problems = upgrade.problems(component, [gates]);
-        found.extend(problems.findings(name, "the ConfigMap", component, true, &fix));
+        found.extend(problems.finding(name, "the ConfigMap", component, true, &fix));
     }
     for (host, facts) in world.facts() {
         for (file, options) in &facts.options {
@@ -73,7 +73,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
             let (staying, leaving): (Vec<_>, Vec<_>) =
                 kept.partition(|option| configured.is_none() || is_kept(flag_name(option)));
             let is_refused =
-                |option: &&&String| !upgrade.problems(component, [**option]).certain.is_empty();
+                |option: &&&String| !upgrade.problems(component, [**option]).0.is_empty();
             let refused = staying.iter().filter(is_refused);
             let ids: Vec<_> =
                 refused.map(|option| format!("\"{component}:--{}\"", flag_name(option))).collect();
@@ -86,11 +86,11 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
                 None => "change the file: the new kubelet would not start".to_owned(),
             };
             found.extend(
-                upgrade.problems(component, staying).findings(host, file, component, true, &fix),
+                upgrade.problems(component, staying).finding(host, file, component, true, &fix),
             );
             let fix = "nothing to do: the upgrade removes them";
             found.extend(
-                upgrade.problems(component, leaving).findings(host, file, component, false, fix),
+                upgrade.problems(component, leaving).finding(host, file, component, false, fix),
             );
         }
     }
@@ -142,31 +142,24 @@ struct Upgrade {
     has_new_etcd_flags: bool,
 }
 
-/// Settings that the target refuses, and those that it may refuse.
+/// Settings that the target refuses.
 #[derive(Default)]
-struct Problems {
-    certain: Vec<String>,
-    uncertain: Vec<String>,
-}
+struct Problems(Vec<String>);
 
 impl Problems {
     /// Reports the settings of a place; they are an error only if they `stay` there during the upgrade.
-    fn findings(
+    fn finding(
         self,
         object: &str,
         place: &str,
         component: &str,
         stay: bool,
         fix: &str,
-    ) -> Vec<Finding> {
-        let finding = |settings: Vec<String>, verb: &str, stops| {
-            let evidence =
-                format!("{place} has settings that {component} {verb}: {}", few(&settings));
-            let finding = Finding::warning(Id::SettingRemoved, object, evidence).error_if(stops);
-            (!settings.is_empty()).then(|| finding.fix(fix))
-        };
-        let certain = finding(self.certain, "no longer accepts", stay);
-        certain.into_iter().chain(finding(self.uncertain, "may no longer accept", false)).collect()
+    ) -> Option<Finding> {
+        let evidence =
+            format!("{place} has settings that {component} no longer accepts: {}", few(&self.0));
+        let finding = Finding::warning(Id::SettingRemoved, object, evidence).error_if(stay);
+        (!self.0.is_empty()).then(|| finding.fix(fix))
     }
 }
 
@@ -182,20 +175,23 @@ impl Upgrade {
             let name = flag_name(option);
             let values = option.split_once('=').map_or("", |(_, value)| value).split(',');
             match name {
-                _ if component == ETCD => found.certain.extend(self.etcd_flag(name)),
-                "feature-gates" => values.for_each(|gate| self.add_gate(gate, &mut found)),
+                _ if component == ETCD => found.0.extend(self.etcd_flag(name)),
+                "feature-gates" => found.0.extend(values.filter_map(|gate| self.gate(gate))),
                 "enable-admission-plugins" | "disable-admission-plugins" => {
                     let removed = values.filter_map(|plugin| {
                         self.removed("admission plugin ", plugin.trim(), |refused| refused.plugins)
                     });
-                    found.certain.extend(removed);
+                    found.0.extend(removed);
                 }
                 "runtime-config" => {
-                    let removed = values.filter_map(|version| {
-                        let version = version.split('=').next().unwrap_or_default().trim();
-                        self.removed("API version ", version, |refused| refused.api_versions)
+                    let removed = values.filter_map(|entry| {
+                        // An entry can name a resource after its group and version.
+                        let parts: Vec<_> = entry.trim().split(['/', '=']).take(2).collect();
+                        self.removed("API version ", &parts.join("/"), |refused| {
+                            refused.api_versions
+                        })
                     });
-                    found.certain.extend(removed);
+                    found.0.extend(removed);
                 }
                 flag => {
                     let flags: fn(&Refused) -> &'static str = match component {
@@ -204,7 +200,7 @@ impl Upgrade {
                         "kube-scheduler" => |refused| refused.scheduler,
                         _ => |refused| refused.kubelet,
                     };
-                    found.certain.extend(self.removed("", flag, flags));
+                    found.0.extend(self.removed("", flag, flags));
                 }
             }
         }
@@ -228,26 +224,20 @@ impl Upgrade {
         Some(format!("{kind}{name} (removed in 1.{minor})"))
     }
 
-    /// Adds a feature gate, given as `NAME=VALUE`, if it is removed or locked to the other value.
-    fn add_gate(self, gate: &str, found: &mut Problems) {
+    /// Describes a feature gate, given as `NAME=VALUE`, if it is removed or locked to the other value.
+    fn gate(self, gate: &str) -> Option<String> {
         let (name, value) = gate.split_once('=').unwrap_or((gate, "true"));
         let name = name.trim();
         if let Some(removed) = self.removed("feature gate ", name, |refused| refused.gates) {
-            found.certain.push(removed);
-            return;
+            return Some(removed);
         }
+
         let is_on = matches!(value.trim(), "1" | "t" | "T" | "true" | "TRUE" | "True");
-        let locked = match is_on {
+        let minor = match is_on {
             true => self.refusal(name, |refused| refused.gates_off),
             false => self.refusal(name, |refused| refused.gates_on),
-        };
-        if let Some(minor) = locked {
-            found
-                .certain
-                .push(format!("feature gate {name}={is_on} (locked to {} in 1.{minor})", !is_on));
-        } else if let Some(minor) = self.refusal(name, |refused| refused.uncertain_gates) {
-            found.uncertain.push(format!("feature gate {name} (possibly removed in 1.{minor})"));
-        }
+        }?;
+        Some(format!("feature gate {name}={is_on} (locked to {} in 1.{minor})", !is_on))
     }
 
     /// Describes a removed flag of etcd, with its replacement.
@@ -381,11 +371,10 @@ mod tests {
         assert!(
             found("1.37.3", "DeclarativeValidationTakeover=true")[0].1.contains("locked to false")
         );
-        let uncertain = found("1.38.0", "JobManagedBy=true");
-        assert_eq!(
-            uncertain,
-            [(false, "feature gate JobManagedBy (possibly removed in 1.38)".to_owned())]
+        assert!(
+            found("1.38.0", "JobManagedBy=true")[0].0 && found("1.38.0", "WatchList=false")[0].0
         );
+        assert_eq!(found("1.38.0", "EnvFiles=false,ImageMaximumGCAge=true"), []);
     }
 
     #[test]
@@ -432,6 +421,12 @@ mod tests {
             found,
             [(true, "API version scheduling.k8s.io/v1alpha2 (removed in 1.37)".to_owned())]
         );
+
+        let found = |entry| {
+            in_section("v1.35.12", "1.36.8", "apiServer", &json!({"runtime-config": entry}))
+        };
+        assert_eq!(found("autoscaling/v2beta2/horizontalpodautoscalers").len(), 1);
+        assert_eq!(found("autoscaling/v2/horizontalpodautoscalers=true"), []);
     }
 
     #[test]

@@ -7,7 +7,7 @@ use super::finding::{Finding, Id, few};
 use super::input::{Cluster, World};
 use crate::upgrade::plan::{Plan, Refusal, apiservers, component_versions, refusals};
 use kup_host::version::Version;
-use kup_node::releases::{self, COMPLETE_TO, KNOWN_TO};
+use kup_node::releases::{self, COMPLETE_TO};
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let target = world.target;
@@ -138,21 +138,16 @@ fn without_rollback(host: &str, target: Version) -> Finding {
     Finding::warning(Id::RollbackStateMissing, host, evidence)
 }
 
-/// Reports a target whose changes the tables of removed settings and API versions do not have, or not all.
+/// Reports a target whose changes the tables of removed settings and API versions do not have.
 fn unknown(current: Version, target: Version) -> Option<Finding> {
     if target.minor <= COMPLETE_TO || current.minor >= target.minor {
         return None;
     }
-    let evidence = match target.minor {
-        minor if minor <= KNOWN_TO => format!(
-            "v1.{minor} is known only from its pre-releases: it may refuse settings or lack API versions that this \
-             check does not report"
-        ),
-        minor => format!(
-            "this check knows Kubernetes up to v1.{KNOWN_TO}: settings that v1.{minor} refuses, and API versions that \
-             it lacks, are not reported"
-        ),
-    };
+    let evidence = format!(
+        "this check knows Kubernetes up to v1.{COMPLETE_TO}: settings that v1.{} refuses, and API versions that it lacks, \
+         are not reported",
+        target.minor
+    );
     Some(Finding::warning(Id::TargetUnknown, "cluster", evidence).fix(format!(
         "run kup-play trial --to {target}, which starts the new version on a copy of the cluster"
     )))
@@ -247,8 +242,8 @@ mod tests {
             cluster.version = current.to_owned();
             check(&world(target, &[], &[]), &cluster)
         };
-        assert_eq!(from("v1.36.3", &format!("1.{COMPLETE_TO}.9")), []);
-        let newer = from("v1.38.1", &format!("1.{}.0", KNOWN_TO + 1));
+        assert_eq!(from(&format!("v1.{}.3", COMPLETE_TO - 1), &format!("1.{COMPLETE_TO}.9")), []);
+        let newer = from("v1.38.1", &format!("1.{}.0", COMPLETE_TO + 1));
         assert!(ids(&newer) == [Id::TargetUnknown] && !newer[0].stops());
         assert_eq!(from("v1.39.1", "1.39.2"), [], "a patch version removes nothing");
     }

@@ -1,4 +1,4 @@
-//! `kubeadm`: runs kubeadm 1.20 to 1.36 and parses its results.
+//! `kubeadm`: runs kubeadm and parses its results.
 
 mod addons;
 mod apply;
@@ -73,7 +73,7 @@ pub(super) struct Kubeadm {
     certificate_renewal: Option<Flag>,
     /// Upgrade etcd as well. Default: `true`, as in kubeadm.
     etcd_upgrade: Option<Flag>,
-    /// Let `apply` and `node` restart the kubelet, which kubeadm 1.33 to 1.36 do once to point it at the API server of its own
+    /// Let `apply` and `node` restart the kubelet, which kubeadm 1.33 to 1.38 do once to point it at the API server of its own
     /// host. If not, the command `kubeconfig` does that later. Default: `true`, as in kubeadm.
     restart_kubelet: Option<Flag>,
     /// Upgrade CoreDNS and kube-proxy, once all control plane nodes have the version. Default: `true`, as in kubeadm.

@@ -1,6 +1,6 @@
 //! Table of the API versions that Kubernetes releases have removed, and of the versions that replace
-//! them and that the release before already serves. Source: the lifecycle of each type in k8s.io/api, for 1.38 as
-//! planned in July 2026.
+//! them. Except for alpha versions, the release before already serves those. Source: the lifecycle of each type in k8s.io/api. From 1.28 on,
+//! `tests/releases` compares the table with what the API server of each release serves.
 
 /// A resource that is no longer served in one API version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,6 +69,7 @@ const FLOWCONTROL_BETA1: &str = "flowcontrol.apiserver.k8s.io/v1beta1";
 const FLOWCONTROL_BETA2: &str = "flowcontrol.apiserver.k8s.io/v1beta2";
 const FLOWCONTROL_BETA3: &str = "flowcontrol.apiserver.k8s.io/v1beta3";
 const FLOWCONTROL: &str = "flowcontrol.apiserver.k8s.io/v1";
+const RESOURCE_ALPHA2: &str = "resource.k8s.io/v1alpha2";
 const RESOURCE_ALPHA: &str = "resource.k8s.io/v1alpha3";
 const RESOURCE_BETA: &str = "resource.k8s.io/v1beta1";
 const RESOURCE: &str = "resource.k8s.io/v1";
@@ -130,15 +131,24 @@ static TABLE: &[Removal] = &[
     removal(27, STORAGE_BETA, "CSIStorageCapacity", "csistoragecapacities", "storage.k8s.io/v1"),
     removal(29, FLOWCONTROL_BETA2, "FlowSchema", "flowschemas", FLOWCONTROL_BETA3),
     removal(29, FLOWCONTROL_BETA2, "PriorityLevelConfiguration", "prioritylevelconfigurations", FLOWCONTROL_BETA3),
-    removed_kind(31, "networking.k8s.io/v1alpha1", "ClusterCIDR", "clustercidrs"),
+    removed_kind(29, "networking.k8s.io/v1alpha1", "ClusterCIDR", "clustercidrs"),
+    removal(31, "networking.k8s.io/v1alpha1", "IPAddress", "ipaddresses", NETWORKING_BETA),
+    removal(31, "networking.k8s.io/v1alpha1", "ServiceCIDR", "servicecidrs", NETWORKING_BETA),
+    removal(31, RESOURCE_ALPHA2, "PodSchedulingContext", "podschedulingcontexts", RESOURCE_ALPHA),
+    removal(31, RESOURCE_ALPHA2, "ResourceClaim", "resourceclaims", RESOURCE_ALPHA),
+    removal(31, RESOURCE_ALPHA2, "ResourceClaimTemplate", "resourceclaimtemplates", RESOURCE_ALPHA),
+    removal(31, RESOURCE_ALPHA2, "ResourceSlice", "resourceslices", RESOURCE_ALPHA),
+    removed_kind(31, RESOURCE_ALPHA2, "ResourceClaimParameters", "resourceclaimparameters"),
+    removed_kind(31, RESOURCE_ALPHA2, "ResourceClass", "resourceclasses"),
+    removed_kind(31, RESOURCE_ALPHA2, "ResourceClassParameters", "resourceclassparameters"),
+    removed_kind(32, RESOURCE_ALPHA, "PodSchedulingContext", "podschedulingcontexts"),
+    removal(32, "coordination.k8s.io/v1alpha1", "LeaseCandidate", "leasecandidates", "coordination.k8s.io/v1alpha2"),
     removal(32, ADMISSION_ALPHA, "ValidatingAdmissionPolicy", "validatingadmissionpolicies", ADMISSION),
     removal(32, ADMISSION_ALPHA, "ValidatingAdmissionPolicyBinding", "validatingadmissionpolicybindings", ADMISSION),
     removal(32, "authentication.k8s.io/v1alpha1", "SelfSubjectReview", "selfsubjectreviews", AUTHENTICATION),
     removal(32, FLOWCONTROL_BETA3, "FlowSchema", "flowschemas", FLOWCONTROL),
     removal(32, FLOWCONTROL_BETA3, "PriorityLevelConfiguration", "prioritylevelconfigurations", FLOWCONTROL),
     removal(33, "authentication.k8s.io/v1beta1", "SelfSubjectReview", "selfsubjectreviews", AUTHENTICATION),
-    removal(33, "networking.k8s.io/v1alpha1", "IPAddress", "ipaddresses", NETWORKING_BETA),
-    removal(33, "networking.k8s.io/v1alpha1", "ServiceCIDR", "servicecidrs", NETWORKING_BETA),
     removal(34, "admissionregistration.k8s.io/v1beta1", "ValidatingAdmissionPolicy", "validatingadmissionpolicies", ADMISSION),
     removal(34, "admissionregistration.k8s.io/v1beta1", "ValidatingAdmissionPolicyBinding", "validatingadmissionpolicybindings", ADMISSION),
     removal(34, RESOURCE_ALPHA, "DeviceClass", "deviceclasses", RESOURCE_BETA),
@@ -148,15 +158,13 @@ static TABLE: &[Removal] = &[
     removal(35, "storage.k8s.io/v1alpha1", "VolumeAttributesClass", "volumeattributesclasses", "storage.k8s.io/v1"),
     removal(35, "certificates.k8s.io/v1alpha1", "PodCertificateRequest", "podcertificaterequests", "certificates.k8s.io/v1beta1"),
     removal(35, "storagemigration.k8s.io/v1alpha1", "StorageVersionMigration", "storageversionmigrations", "storagemigration.k8s.io/v1beta1"),
+    removal(36, "scheduling.k8s.io/v1alpha1", "Workload", "workloads", "scheduling.k8s.io/v1alpha2"),
     removal(37, "certificates.k8s.io/v1alpha1", "ClusterTrustBundle", "clustertrustbundles", "certificates.k8s.io/v1beta1"),
     removal(37, NETWORKING_BETA, "IPAddress", "ipaddresses", NETWORKING),
     removal(37, NETWORKING_BETA, "ServiceCIDR", "servicecidrs", NETWORKING),
     removal(37, STORAGE_BETA, "VolumeAttributesClass", "volumeattributesclasses", "storage.k8s.io/v1"),
     removed_kind(37, "scheduling.k8s.io/v1alpha2", "Workload", "workloads"),
     removed_kind(37, "scheduling.k8s.io/v1alpha2", "PodGroup", "podgroups"),
-    removal(38, ADMISSION_ALPHA, "MutatingAdmissionPolicy", "mutatingadmissionpolicies", ADMISSION),
-    removal(38, ADMISSION_ALPHA, "MutatingAdmissionPolicyBinding", "mutatingadmissionpolicybindings", ADMISSION),
-    removal(38, "coordination.k8s.io/v1alpha2", "LeaseCandidate", "leasecandidates", "coordination.k8s.io/v1beta1"),
     removal(38, RESOURCE_BETA, "DeviceClass", "deviceclasses", RESOURCE),
     removal(38, RESOURCE_BETA, "ResourceClaim", "resourceclaims", RESOURCE),
     removal(38, RESOURCE_BETA, "ResourceClaimTemplate", "resourceclaimtemplates", RESOURCE),

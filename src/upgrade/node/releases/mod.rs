@@ -15,10 +15,8 @@ use jiff::civil::Date;
 pub use self::thresholds::*;
 use kup_host::version::Version;
 
-/// Latest minor version whose final release notes these tables cover.
-pub const COMPLETE_TO: u32 = 37;
-/// Latest minor version of which they have anything, from its pre-releases.
-pub const KNOWN_TO: u32 = 38;
+/// Latest minor version that these tables cover. They take nothing from pre-releases, which differ from the release.
+pub const COMPLETE_TO: u32 = 38;
 
 /// Last day on which each minor version gets patches (kubernetes.io/releases). Earlier ones have ended.
 pub const ENDS_OF_SUPPORT: &[(u32, Date)] = &[
@@ -112,9 +110,9 @@ mod tests {
         let refused: Vec<_> = settings::REFUSED.iter().map(|refused| refused.minor).collect();
         let supported: Vec<_> = ENDS_OF_SUPPORT.iter().map(|(minor, _)| *minor).collect();
 
-        assert_eq!(refused, (refused[0]..=KNOWN_TO).collect::<Vec<_>>());
-        assert_eq!(supported, (supported[0]..=KNOWN_TO).collect::<Vec<_>>());
-        assert_eq!(apis::removed_between(KNOWN_TO, u32::MAX).next(), None);
-        assert_eq!(version_changes::after(KNOWN_TO).next(), None);
+        assert_eq!(refused, (refused[0]..=COMPLETE_TO).collect::<Vec<_>>());
+        assert_eq!(supported, (supported[0]..=COMPLETE_TO).collect::<Vec<_>>());
+        assert_eq!(apis::removed_between(COMPLETE_TO, u32::MAX).next(), None);
+        assert_eq!(version_changes::after(COMPLETE_TO).next(), None);
     }
 }

@@ -1,9 +1,8 @@
 //! Settings with which the components of each minor version of Kubernetes do not start.
 //!
-//! Source up to 1.36: the flags, feature gates and admission plugins that Kubernetes' own sources define in
-//! 1.20 and in 1.23 to 1.36, compared with each other. Settings listed for 1.23 may be missing in 1.21 or 1.22
-//! already. Locked feature gates: `versioned_feature_list.yaml` of 1.32 to 1.36, so they are complete from 1.31
-//! on. Later versions: their changelogs, and `versioned_feature_list.yaml` after the code freeze of 1.37.
+//! Source: the flags, feature gates and admission plugins that Kubernetes' own sources define in 1.20 and from 1.23 on,
+//! compared with each other. Those listed for 1.23 may be missing in 1.21 or 1.22 already, and locked feature gates are complete
+//! from 1.31 on. `tests/releases` compares the API versions, and the feature gates from 1.33 on, with a checkout of Kubernetes.
 
 /// Names that a minor version no longer accepts, separated by spaces.
 pub struct Refused {
@@ -20,8 +19,6 @@ pub struct Refused {
     pub gates_on: &'static str,
     /// Feature gates that are still known, but can only be false.
     pub gates_off: &'static str,
-    /// Feature gates that this version may have removed: its release notes do not name them.
-    pub uncertain_gates: &'static str,
     /// Admission plugins.
     pub plugins: &'static str,
     /// API versions that `--runtime-config` cannot name.
@@ -37,12 +34,13 @@ const NONE: Refused = Refused {
     gates: "",
     gates_on: "",
     gates_off: "",
-    uncertain_gates: "",
     plugins: "",
     api_versions: "",
 };
 
 pub const REFUSED: &[Refused] = &[
+    Refused { minor: 21, api_versions: "batch/v2alpha1 discovery.k8s.io/v1alpha1", ..NONE },
+    Refused { minor: 22, ..NONE },
     Refused {
         minor: 23,
         kubelet: "chaos-chance enable-cadvisor-json-endpoints experimental-bootstrap-kubeconfig \
@@ -127,6 +125,7 @@ pub const REFUSED: &[Refused] = &[
             ExpandCSIVolumes ExpandInUsePersistentVolumes ExpandPersistentVolumes IPv6DualStack \
             IdentifyPodOS LocalStorageCapacityIsolation NetworkPolicyEndPort \
             StatefulSetMinReadySeconds",
+        api_versions: "resource.k8s.io/v1alpha1",
         ..NONE
     },
     Refused {
@@ -147,6 +146,7 @@ pub const REFUSED: &[Refused] = &[
             KubeletPodResourcesGetAllocatable LegacyServiceAccountTokenNoAutoGeneration \
             MultiCIDRRangeAllocator OpenAPIV3 ProbeTerminationGracePeriod \
             RetroactiveDefaultStorageClass SeccompDefault TopologyManager",
+        api_versions: "flowcontrol.apiserver.k8s.io/v1alpha1",
         ..NONE
     },
     Refused {
@@ -177,6 +177,7 @@ pub const REFUSED: &[Refused] = &[
             PersistentVolumeLastPhaseTransitionTime PodDisruptionConditions \
             StatefulSetStartOrdinal",
         plugins: "PersistentVolumeLabel",
+        api_versions: "resource.k8s.io/v1alpha2",
         ..NONE
     },
     Refused {
@@ -193,6 +194,7 @@ pub const REFUSED: &[Refused] = &[
             StrictCostEnforcementForVAP StrictCostEnforcementForWebhooks \
             StructuredAuthorizationConfiguration",
         gates_off: "AllowServiceLBStatusOnNonLB",
+        api_versions: "coordination.k8s.io/v1alpha1",
         ..NONE
     },
     Refused {
@@ -228,6 +230,7 @@ pub const REFUSED: &[Refused] = &[
             SeparateTaintEvictionController StreamingCollectionEncodingToJSON \
             StreamingCollectionEncodingToProtobuf StructuredAuthenticationConfiguration WinDSR \
             WinOverlay",
+        api_versions: "networking.k8s.io/v1alpha1",
         ..NONE
     },
     Refused {
@@ -242,6 +245,7 @@ pub const REFUSED: &[Refused] = &[
             InPlacePodVerticalScaling JobManagedBy PodObservedGenerationTracking \
             PreferSameTrafficDistribution SupplementalGroupsPolicy SystemdWatchdog",
         gates_off: "AllowOverwriteTerminationGracePeriodSeconds",
+        api_versions: "storagemigration.k8s.io/v1alpha1",
         ..NONE
     },
     Refused {
@@ -257,6 +261,7 @@ pub const REFUSED: &[Refused] = &[
             SELinuxChangePolicy SELinuxMountReadWriteOncePod \
             TopologyManagerPolicyOptions UserNamespacesSupport VolumeAttributesClass",
         gates_off: "GitRepoVolumeDriver SeparateCacheWatchRPC",
+        api_versions: "autoscaling/v2beta1 autoscaling/v2beta2 scheduling.k8s.io/v1alpha1",
         ..NONE
     },
     Refused {
@@ -288,26 +293,24 @@ pub const REFUSED: &[Refused] = &[
         api_versions: "scheduling.k8s.io/v1alpha2",
         ..NONE
     },
-    // From the changelogs of 1.38.0-alpha.1 and alpha.2, and the draft of the release notes of 2026-11-10.
     Refused {
         minor: 38,
         gates: "AggregatedDiscoveryRemoveBetaType AllowOverwriteTerminationGracePeriodSeconds \
-            CRDValidationRatcheting CustomResourceFieldSelectors DynamicResourceAllocation \
-            ExecProbeTimeout KubeletTracing MatchLabelKeysInPodAffinity NodeSwap \
-            PodGroupPreemptionPolicy PodSchedulingReadiness RecoverVolumeExpansionFailure \
-            SeparateTaintEvictionController ServiceAccountTokenPodNodeInfo \
+            CRDValidationRatcheting CustomResourceFieldSelectors DisableAllocatorDualWrite \
+            DynamicResourceAllocation ExecProbeTimeout InPlacePodVerticalScaling JobManagedBy \
+            KubeletTracing MatchLabelKeysInPodAffinity MultiCIDRServiceAllocator NFTablesProxyMode \
+            NodeSwap PodGroupPreemptionPolicy PodSchedulingReadiness PreferSameTrafficDistribution \
+            RecoverVolumeExpansionFailure RecursiveReadOnlyMounts \
+            RelaxedEnvironmentVariableValidation SeparateTaintEvictionController \
+            ServiceAccountTokenJTI ServiceAccountTokenNodeBinding \
+            ServiceAccountTokenNodeBindingValidation ServiceAccountTokenPodNodeInfo \
             SupplementalGroupsPolicy SystemdWatchdog WinDSR WinOverlay WindowsHostNetwork",
         gates_on: "AuthorizePodWebsocketUpgradeCreatePermission DRADeviceBindingConditions \
-            DRADeviceTaintRules DRADeviceTaints DRAPartitionableDevices EnvFiles \
-            ExtendWebSocketsToKubelet HPAGeneration PortForwardWebsockets \
-            TranslateStreamCloseWebsocketRequests",
-        uncertain_gates: "CPUManagerPolicyOptions DisableAllocatorDualWrite ImageMaximumGCAge \
-            InPlacePodVerticalScaling JobManagedBy KubeletCgroupDriverFromCRI \
-            MultiCIDRServiceAllocator NFTablesProxyMode NodeInclusionPolicyInPodTopologySpread \
-            PodObservedGenerationTracking PreferSameTrafficDistribution RecursiveReadOnlyMounts \
-            RelaxedEnvironmentVariableValidation ServiceAccountTokenJTI \
-            ServiceAccountTokenNodeBinding ServiceAccountTokenNodeBindingValidation \
-            TopologyManagerPolicyOptions",
+            DRADeviceTaintRules DRADeviceTaints DRAPartitionableDevices ExtendWebSocketsToKubelet \
+            HPAGeneration InPlacePodLevelResourcesVerticalScaling PodCertificateRequest \
+            PodLevelResources PodLevelResourcesFixDefaulting PodLevelResourcesFixKubeletQOSClass \
+            PortForwardWebsockets StrictIPCIDRValidation TranslateStreamCloseWebsocketRequests \
+            WatchList",
         ..NONE
     },
 ];

@@ -29,12 +29,9 @@ pub const PRINTS_ADDONS: u32 = 25;
 pub const PRINTS_WITH_CONFIG: u32 = 32;
 /// First minor version whose `kubeadm upgrade` has a phase for each add-on.
 pub const PHASES_SINCE: u32 = 32;
-/// Minor versions whose `kubeadm upgrade` runs the hidden phase `kubeconfig` by default.
-///
-/// It is not known whether 1.37 still has the phase: kubeadm's source has marked it for removal, and the release notes
-/// do not mention it. 1.37 is left out, because kubeadm refuses to skip a phase that it lacks. If the phase does run,
-/// it only restarts a kubelet that no earlier upgrade has pointed at its own API server.
-pub const KUBECONFIG_PHASE: Range = Range { first: 33, last: 36, reviewed_to: 37 };
+/// Minor versions whose `kubeadm upgrade` runs the hidden phase `kubeconfig` by default. kubeadm refuses to skip a phase
+/// that it lacks, and its source marks this one for removal.
+pub const KUBECONFIG_PHASE: Range = Range { first: 33, last: 38, reviewed_to: 38 };
 
 // kubeadm's configuration
 
