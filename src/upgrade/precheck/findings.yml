@@ -88,8 +88,8 @@ target-defect:
   seen: The target has a known defect that a later patch version fixes.
   why: >-
     The upgrade would expose the cluster to one of these defects: kubeadm 1.24.0 taints all control plane nodes; kubeadm
-    1.35.0 fails if `kubeadm-flags.env` has no flags; the kubelet of 1.36.0 to 1.36.2 leaks memory; kubeadm 1.37.0 to
-    1.37.2 restores etcd's data to the wrong directory after a failure.
+    1.35.0 fails if `kubeadm-flags.env` has no flags; the kubelet of 1.36.0 to 1.36.2 leaks memory; kubeadm 1.35.0 to
+    1.35.10, 1.36.0 to 1.36.6, and 1.37.0 to 1.37.2 restore etcd's data to the wrong directory after a failure.
   fix: Upgrade to the patch version in the finding, or to a later one.
 
 emulation-active:

@@ -153,11 +153,15 @@ fn unknown(current: Version, target: Version) -> Option<Finding> {
     )))
 }
 
-/// Reports a defect of the target that a later patch version fixes.
+/// Reports the defects of the target that a later patch version fixes.
 fn defect(current: Version, target: Version) -> Option<Finding> {
-    let defect = releases::defect(target).filter(|_| current < target)?;
-    let evidence = format!("v{target} has a defect: {} ({})", defect.harm, defect.source);
-    let next = Version { patch: defect.last.patch + 1, ..defect.last };
+    let defects = || releases::defects(target).filter(|_| current < target);
+    let last = defects().map(|defect| defect.last).max()?;
+
+    let harms: Vec<_> =
+        defects().map(|defect| format!("{} ({})", defect.harm, defect.source)).collect();
+    let evidence = format!("v{target} has a defect: {}", harms.join("; and "));
+    let next = Version { patch: last.patch + 1, ..last };
     let fix = format!("upgrade to v{next} or later instead");
     Some(Finding::error(Id::TargetDefect, "cluster", evidence).fix_or_accept(&fix))
 }
@@ -262,6 +266,7 @@ mod tests {
                 && found[0].fix.ends_with("--ignore target-defect:cluster")
         );
         assert_eq!(from("v1.36.3", "1.37.3"), []);
+        assert!(from("v1.35.12", "1.36.1")[0].fix.contains("v1.36.7"), "it has two defects");
         assert_eq!(ids(&from("v1.37.2", "1.37.2")), [Id::NothingToDo]);
     }
 

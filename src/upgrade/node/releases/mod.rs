@@ -48,6 +48,14 @@ pub struct Defect {
     pub source: &'static str,
 }
 
+const fn misplaces_etcd(minor: u32, patch: u32) -> Defect {
+    Defect {
+        last: Version { major: 1, minor, patch },
+        harm: "if the upgrade of etcd fails, kubeadm restores its data to a directory in which etcd does not find them",
+        source: "https://github.com/kubernetes/kubernetes/pull/143087",
+    }
+}
+
 pub const DEFECTS: &[Defect] = &[
     Defect {
         last: Version { major: 1, minor: 24, patch: 0 },
@@ -64,20 +72,16 @@ pub const DEFECTS: &[Defect] = &[
         harm: "the kubelet leaks memory",
         source: "https://github.com/kubernetes/kubernetes/issues/139823",
     },
-    Defect {
-        last: Version { major: 1, minor: 37, patch: 2 },
-        harm: "if the upgrade of etcd fails, kubeadm restores its data to a directory in which etcd does not find them",
-        source: "https://github.com/kubernetes/kubernetes/pull/143432",
-    },
+    misplaces_etcd(35, 10),
+    misplaces_etcd(36, 6),
+    misplaces_etcd(37, 2),
 ];
 
-/// Returns the defect of a version.
-pub fn defect(version: Version) -> Option<&'static Defect> {
-    let has = |defect: &&Defect| {
-        let last = defect.last;
-        (version.major, version.minor) == (last.major, last.minor) && version <= last
-    };
-    DEFECTS.iter().find(has)
+/// Returns the defects of a version.
+pub fn defects(version: Version) -> impl Iterator<Item = &'static Defect> {
+    DEFECTS.iter().filter(move |Defect { last, .. }| {
+        (version.major, version.minor) == (last.major, last.minor) && version <= *last
+    })
 }
 
 #[cfg(test)]
