@@ -604,7 +604,7 @@ runtime-unsupported:
   loss: none
   seen: >-
     The target does not support the node's container runtime: Docker without cri-dockerd from 1.24 on, containerd before
-    1.6 from 1.26 on, containerd before 2.2 from 1.36 on, or CRI-O of another minor version than the target. The finding
+    1.6 from 1.26 on, containerd before 2.3 from 1.35 on, or CRI-O of another minor version than the target. The finding
     also reports a runc that stays older than the one that the new containerd is tested with.
   why: The new kubelet may not start with this runtime. Other minor versions of CRI-O usually work.
   fix: >-

@@ -11,8 +11,8 @@ use kup_node::containerd_change::Usage;
 use kup_node::image::Image;
 use kup_node::precheck_host::ShortNames;
 use kup_node::releases::containerd::{
-    FIRST_LISTED, IGNORES_DIRECTORIES, LISTS_ONLY_LATER, NEEDS_CRI_V1, NEEDS_RUNTIME_CONFIG,
-    REFUSE_MIRRORS, WITH_CRI_V1, WITH_RUNTIME_CONFIG, is_supported_step,
+    FIRST_LISTED, IGNORES_DIRECTORIES, LISTS_ONLY_LATER, NEEDS_CRI_V1, REFUSE_MIRRORS, WITH_CRI_V1,
+    is_supported_step, removal,
 };
 use kup_node::releases::{WITHOUT_CGROUP_V1, WITHOUT_DOCKERSHIM, WITHOUT_SHORT_NAMES};
 
@@ -135,16 +135,11 @@ fn containerd(node: &str, installed: Version, world: &World) -> Vec<Finding> {
     // The upgrade may replace it.
     let version = wanted(&world.plan.containerd).map_or(installed, |wanted| wanted.max(installed));
     found.extend(unsupported_step(node, installed, version));
-    let needs = |needed: Version| {
-        format!("the node runs containerd {installed}; v{target} needs {needed} or later")
-    };
     let fix = "set containerd_version, and containerd_programs if containerd is not from a package";
     if target.minor >= NEEDS_CRI_V1 && version < WITH_CRI_V1 {
-        found.push(Finding::error(Id::RuntimeUnsupported, node, needs(WITH_CRI_V1)).fix(fix));
-    } else if target.minor >= NEEDS_RUNTIME_CONFIG && version < WITH_RUNTIME_CONFIG {
         let evidence =
-            needs(WITH_RUNTIME_CONFIG) + ", as announced for v1.38: its kubelet may not start";
-        found.push(Finding::warning(Id::RuntimeUnsupported, node, evidence).fix(fix));
+            format!("the node runs containerd {installed}; v{target} needs {WITH_CRI_V1} or later");
+        found.push(Finding::error(Id::RuntimeUnsupported, node, evidence).fix(fix));
     } else if target.minor >= LISTS_ONLY_LATER && version < FIRST_LISTED {
         let evidence = format!(
             "the node runs containerd {installed}; its project supports v{target} only from {FIRST_LISTED} on"
@@ -237,16 +232,9 @@ pub(super) fn change(
     found
 }
 
-/// Reports what the host uses and the new containerd lacks, as the installed one says.
+/// Reports what the host uses and the new containerd lacks.
 fn removed_settings(host: &str, deprecations: &[String], new: Version) -> Option<Finding> {
-    let is_removed = |message: &&String| {
-        let removed = message.split("removed in containerd v").nth(1).unwrap_or_default();
-        let mut numbers = removed.split(|c: char| !c.is_ascii_digit()).map(str::parse::<u32>);
-        let (Some(Ok(major)), Some(Ok(minor))) = (numbers.next(), numbers.next()) else {
-            return false;
-        };
-        (major, minor) <= (new.major, new.minor)
-    };
+    let is_removed = |warning: &&String| removal(warning).is_some_and(|first| first <= new);
     let removed: Vec<_> = deprecations.iter().filter(is_removed).map(String::as_str).collect();
     let evidence =
         format!("containerd {new} may ignore what this host uses: {}", removed.join(" "));
@@ -288,10 +276,11 @@ mod tests {
         assert_eq!(found("containerd://1.5.9", "", "1.25.1"), []);
         assert_eq!(found("containerd://1.5.9", "", "1.26.1"), [Id::RuntimeUnsupported]);
         assert_eq!(found("containerd://1.6.20~ds1", "", "1.26.1"), []);
-        assert_eq!(found("containerd://1.7.28", "", "1.35.6"), []);
+        assert_eq!(found("containerd://1.7.28", "", "1.34.9"), []);
         assert_eq!(found("containerd://1.7.28", "", "1.36.3"), [Id::RuntimeUnsupported]);
         assert_eq!(found("containerd://1.7.28", "", "1.38.0"), [Id::RuntimeUnsupported]);
-        assert_eq!(found("containerd://2.2.2", "", "1.38.0"), []);
+        assert_eq!(found("containerd://2.2.10", "", "1.37.4"), [Id::RuntimeUnsupported]);
+        assert_eq!(found("containerd://2.3.9", "", "1.38.0"), []);
 
         let mut cluster = cluster();
         cluster.nodes = vec![node("w1", "v1.25.1")];
@@ -319,6 +308,18 @@ mod tests {
         let found = check(&world, &cluster());
         assert!(ids(&found) == [Id::SettingRemoved] && !found[0].stops());
         assert!(found[0].evidence.contains("Use `options.Root` instead."));
+    }
+
+    #[test]
+    fn postponed_removal_is_reported_only_for_its_real_version() {
+        let warning = "The `mirrors` property of `[plugins.\"io.containerd.grpc.v1.cri\".registry]` is deprecated since \
+                       containerd v1.5 and will be removed in containerd v2.1.";
+        let is_reported = |minor| {
+            removed_settings("w1", &[warning.to_owned()], Version { major: 2, minor, patch: 0 })
+                .is_some()
+        };
+
+        assert_eq!([1, 4, 7].map(is_reported), [false, false, true]);
     }
 
     #[test]

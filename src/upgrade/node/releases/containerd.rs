@@ -10,14 +10,8 @@ pub const NEEDS_CRI_V1: u32 = 26;
 pub const WITH_CRI_V1: Version = Version { major: 1, minor: 6, patch: 0 };
 
 /// First minor version of Kubernetes for which containerd lists none of its versions before this one.
-pub const LISTS_ONLY_LATER: u32 = 36;
-pub const FIRST_LISTED: Version = Version { major: 2, minor: 2, patch: 0 };
-
-/// First minor version of Kubernetes that is announced to need the call `RuntimeConfig`, and the first containerd
-/// that has it. Whether 1.38.0 refuses other runtimes is not confirmed.
-/// Source: <https://github.com/kubernetes/enhancements/issues/4033>
-pub const NEEDS_RUNTIME_CONFIG: u32 = 38;
-pub const WITH_RUNTIME_CONFIG: Version = Version { major: 2, minor: 0, patch: 0 };
+pub const LISTS_ONLY_LATER: u32 = 35;
+pub const FIRST_LISTED: Version = Version { major: 2, minor: 3, patch: 0 };
 
 /// Versions that do not load the kubelet's plugin if the configuration has `registry.mirrors` (containerd/containerd#12612).
 pub const REFUSE_MIRRORS: [Version; 2] =
@@ -29,6 +23,30 @@ pub const IGNORES_DIRECTORIES: Version = Version { major: 2, minor: 2, patch: 0 
 /// version to the next.
 const FURTHER: [((u32, u32), (u32, u32)); 3] =
     [((1, 6), (2, 0)), ((1, 7), (2, 0)), ((1, 7), (2, 3))];
+
+/// Properties of the configuration that have outlived the version which earlier ones announce, with the minor version of 2.x
+/// that lacks them.
+const POSTPONED: [(&str, u32); 7] = [
+    ("auths", 7),
+    ("bin_dir", 4),
+    ("configs", 7),
+    ("enable_cdi", 4),
+    ("mirrors", 7),
+    ("otlp", 4),
+    ("tracing", 4),
+];
+
+/// Returns the first version without the feature in one of containerd's deprecation warnings.
+pub fn removal(warning: &str) -> Option<Version> {
+    let property = warning.split('`').nth(1);
+    if let Some((_, minor)) = POSTPONED.into_iter().find(|(name, _)| Some(*name) == property) {
+        return Some(Version { major: 2, minor, patch: 0 });
+    }
+
+    let (_, announced) = warning.split_once("removed in containerd v")?;
+    let mut numbers = announced.split(|c: char| !c.is_ascii_digit()).map(str::parse);
+    Some(Version { major: numbers.next()?.ok()?, minor: numbers.next()?.ok()?, patch: 0 })
+}
 
 /// Returns whether containerd supports the upgrade in one step.
 pub fn is_supported_step(from: Version, to: Version) -> bool {
@@ -53,7 +71,8 @@ impl RuncNeed {
             (2, 0) => (runc(2, 1), runc(3, 6)),
             (2, 1) => (runc(3, 0), runc(3, 6)),
             (2, 2) => (runc(3, 3), runc(3, 6)),
-            _ => (runc(4, 2), runc(4, 3)),
+            (2, 3) => (runc(4, 2), runc(5, 3)),
+            _ => (runc(5, 1), runc(6, 1)),
         };
         Self { oldest, tested }
     }
