@@ -3,11 +3,13 @@
 use super::finding::{Finding, Id, few};
 use super::input::World;
 use super::split::Split;
+use crate::upgrade::plan::containerd;
 use kup_host::module_utils::Failure;
 use kup_host::version::Version;
 use kup_node::etcd_status::{Etcd, Member};
 use kup_node::image::Image;
 use kup_node::precheck_host::Facts;
+use kup_node::releases::containerd::BREAKS_CTR;
 use kup_node::releases::etcd::{OLDEST_EXTERNAL, V3_6, V3_7};
 
 /// Limits of the 99 % quantile in seconds: <https://etcd.io/docs/latest/faq>
@@ -31,10 +33,8 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
     }
     found.extend(world.facts().filter_map(|(host, facts)| slow_disk(host, facts.etcd.as_ref()?)));
     found.extend(missing_members(world));
-    found.extend(world.facts().filter(|(_, facts)| facts.lacks_restore_program).map(|(host, _)| {
-        let evidence = "neither the host nor an image that it can read has etcdutl, so a rollback could not restore etcd";
-        Finding::warning(Id::RestoreProgramMissing, host, evidence).fix("copy etcdutl of etcd's minor version to /usr/local/bin")
-    }));
+    let without_program = world.facts().filter(|(_, facts)| facts.lacks_restore_program);
+    found.extend(without_program.map(|(host, _)| missing_restore_program(world, host)));
     // The view of one member is sufficient; use the first one that responded.
     let view =
         world.facts().find_map(|(_, facts)| facts.etcd.as_ref().filter(|e| e.error.is_none()));
@@ -51,6 +51,27 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
         }));
     }
     found
+}
+
+fn missing_restore_program(world: &World, host: &str) -> Finding {
+    let mut nodes = world.cluster.iter().flat_map(|cluster| &cluster.nodes);
+    let has_broken_ctr = nodes.any(|node| {
+        node.name() == host && containerd::installed(node.runtime()) == Some(BREAKS_CTR)
+    });
+    let (reason, other_fix) = match has_broken_ctr {
+        true => (
+            format!("the ctr of containerd {BREAKS_CTR} cannot run the etcdutl in etcd's image"),
+            "upgrade containerd, or ",
+        ),
+        false => ("neither the host nor an image that it can read has etcdutl".to_owned(), ""),
+    };
+
+    Finding::warning(
+        Id::RestoreProgramMissing,
+        host,
+        format!("{reason}, so a rollback could not restore etcd"),
+    )
+    .fix(format!("{other_fix}copy etcdutl of etcd's minor version to /usr/local/bin"))
 }
 
 /// Reports a member that does not answer. After a timeout, it may only be slow.
@@ -382,7 +403,7 @@ fn display_name(member: &Member) -> String {
 mod tests {
     use super::*;
     use crate::upgrade::precheck::finding::Severity;
-    use crate::upgrade::precheck::testing::{ids, world_with};
+    use crate::upgrade::precheck::testing::{ids, node, world_with};
 
     fn member(name: &str, healthy: bool, version: &str) -> Member {
         let (name, version) = (name.to_owned(), version.to_owned());
@@ -470,6 +491,22 @@ mod tests {
         // The upgrades to 1.34, 1.35 and 1.36 come first.
         let later = found("1.37.3", ["3.5.26"; 3]);
         assert!(ids(&later) == [Id::EtcdVersionGate] && !later[0].stops());
+    }
+
+    #[test]
+    fn missing_restore_program_names_a_broken_ctr() {
+        let evidence = |containerd: &str| {
+            let mut world = world_with("1.37.4", Vec::new());
+            let mut node = node("a", "v1.36.8");
+            node.status.node_info.container_runtime_version = format!("containerd://{containerd}");
+            world.cluster.as_mut().expect("a cluster").nodes.push(node);
+            missing_restore_program(&world, "a").evidence
+        };
+
+        assert!(
+            evidence("2.4.0").contains("containerd 2.4.0")
+                && !evidence("2.4.1").contains("containerd")
+        );
     }
 
     #[test]

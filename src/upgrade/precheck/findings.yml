@@ -605,7 +605,8 @@ runtime-unsupported:
   seen: >-
     The target does not support the node's container runtime: Docker without cri-dockerd from 1.24 on, containerd before
     1.6 from 1.26 on, containerd before 2.3 from 1.35 on, or CRI-O of another minor version than the target. The finding
-    also reports a runc that stays older than the one that the new containerd is tested with.
+    also reports a runc that stays older than the one that the new containerd is tested with, and refuses to install
+    containerd 2.4.0, whose `ctr` cannot restore etcd.
   why: The new kubelet may not start with this runtime. Other minor versions of CRI-O usually work.
   fix: >-
     Upgrade or migrate the container runtime. Set `containerd_version` to upgrade containerd in the same run, and
@@ -992,7 +993,9 @@ etcd-version-gate:
 restore-program-missing:
   severity: warning
   loss: none
-  seen: Neither the host nor an image in containerd or CRI-O has a binary that restores etcd snapshots.
+  seen: >-
+    Neither the host nor an image in containerd or CRI-O has a binary that restores etcd snapshots. containerd 2.4.0
+    cannot run the one in an image.
   why: A rollback could not restore etcd on this host.
   fix: Copy `etcdutl` of etcd's minor version to `/usr/local/bin` on the host.
 

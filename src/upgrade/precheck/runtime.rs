@@ -11,8 +11,8 @@ use kup_node::containerd_change::Usage;
 use kup_node::image::Image;
 use kup_node::precheck_host::ShortNames;
 use kup_node::releases::containerd::{
-    FIRST_LISTED, IGNORES_DIRECTORIES, LISTS_ONLY_LATER, NEEDS_CRI_V1, REFUSE_MIRRORS, WITH_CRI_V1,
-    is_supported_step, removal,
+    BREAKS_CTR, FIRST_LISTED, IGNORES_DIRECTORIES, LISTS_ONLY_LATER, NEEDS_CRI_V1, REFUSE_MIRRORS,
+    WITH_CRI_V1, is_supported_step, removal,
 };
 use kup_node::releases::{WITHOUT_CGROUP_V1, WITHOUT_DOCKERSHIM, WITHOUT_SHORT_NAMES};
 
@@ -211,6 +211,14 @@ pub(super) fn change(
         );
     }
 
+    if is_exact && new != old && new == BREAKS_CTR {
+        let evidence = format!(
+            "the ctr of containerd {new} cannot run etcdutl, with which a rollback restores etcd"
+        );
+        let fix = format!("choose 2.4.1 or later, or {keep}");
+        found.push(Finding::error(Id::RuntimeUnsupported, host, evidence).fix(fix));
+    }
+
     let defect = match new {
         _ if !is_exact || new == old => None,
         _ if usage.has_inline_mirrors && REFUSE_MIRRORS.contains(&new) => {
@@ -361,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn new_major_version_is_announced_and_a_defect_with_mirrors_refused() {
+    fn new_major_version_is_announced_and_defects_are_refused() {
         let usage = Usage { has_inline_mirrors: true, ..Usage::default() };
         let found = |new: &str, is_exact: bool| {
             let chosen = (!is_exact).then_some("2.2");
@@ -373,5 +381,7 @@ mod tests {
         assert_eq!(found("2.2.1", true), [Id::RuntimeMajorVersion, Id::RuntimeBreaksMirrors]);
         assert_eq!(found("2.2.2", true), [Id::RuntimeMajorVersion]);
         assert_eq!(found("2.2.0", false), [Id::RuntimeMajorVersion]);
+        assert_eq!(found("2.4.0", true), [Id::RuntimeMajorVersion, Id::RuntimeUnsupported]);
+        assert_eq!([found("2.4.0", false), found("2.4.1", true)], [[Id::RuntimeMajorVersion]; 2]);
     }
 }

@@ -84,9 +84,10 @@ impl Client {
             (Location::Host(_), []) => return Err(Failure::new("no command given")),
             (Location::Ctr(id), words) => {
                 let name = format!("kup-play-{:x}", rand::random::<u64>());
+                // Without the dashes, containerd 2.4.0 takes the flags of etcdctl for its own.
                 Process::new("ctr")
                     .in_context(context)
-                    .args(["-n", "k8s.io", "tasks", "exec", "--exec-id", &name, id])
+                    .args(["-n", "k8s.io", "tasks", "exec", "--exec-id", &name, "--", id])
                     .args(words)
             }
             (Location::Crictl(id), words) => {

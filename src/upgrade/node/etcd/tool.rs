@@ -10,6 +10,7 @@ use crate::images::crio::Storage;
 use crate::images::{has_ctr, snapshotter};
 use crate::layout::Root;
 use crate::proxy::Proxy;
+use crate::releases::containerd::BREAKS_CTR;
 use kup_host::module_utils::process::{Output, Process};
 use kup_host::module_utils::{Context, Failure, commands, hinted};
 use kup_host::version::Version;
@@ -242,9 +243,14 @@ pub(crate) fn has_candidates(context: &Context, image: &str) -> bool {
     !candidates(context, image, None).is_empty()
 }
 
+fn has_broken_ctr(context: &Context) -> bool {
+    let printed = commands::query(context, "ctr", ["--version"]);
+    printed.is_some_and(|printed| parse_version(&printed) == Some(BREAKS_CTR))
+}
+
 /// Returns the images of etcd that containerd has: the given one, and those of its minor version.
 fn images(context: &Context, image: &str, etcd: Option<Version>) -> Vec<String> {
-    if image.is_empty() || !has_ctr(context) {
+    if image.is_empty() || !has_ctr(context) || has_broken_ctr(context) {
         return Vec::new();
     }
     let listed = ctr().args(["images", "list", "-q"]).in_context(context).timeout(TIMEOUT).run();

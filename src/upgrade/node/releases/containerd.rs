@@ -19,6 +19,10 @@ pub const REFUSE_MIRRORS: [Version; 2] =
 /// Version that ignores a `config_path` with several directories (containerd/containerd#12636).
 pub const IGNORES_DIRECTORIES: Version = Version { major: 2, minor: 2, patch: 0 };
 
+/// Version whose `ctr run` takes the flags of a container's command for its own, and splits mounts at their commas, so that it
+/// cannot restore etcd (containerd/containerd#14208).
+pub const BREAKS_CTR: Version = Version { major: 2, minor: 4, patch: 0 };
+
 /// Supported upgrades that are not to the next minor version of the same major version: to 2.0, and from one LTS
 /// version to the next.
 const FURTHER: [((u32, u32), (u32, u32)); 3] =
