@@ -9,7 +9,7 @@ use std::time::Duration;
 use resolv_conf::Config;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use simple_dns::{CLASS, Name, Packet, PacketFlag, Question, TYPE};
+use simple_dns::{CLASS, Name, Packet, PacketFlag, Question, RCODE, TYPE};
 
 use crate::kubelet::dns::ClusterDns;
 use kup_host::module_utils::{Failure, processes};
@@ -83,9 +83,7 @@ pub(super) fn resolves(dns: &ClusterDns) -> bool {
 
 /// Returns whether a name server gives any answer in two tries, even that it does not know the name.
 pub(super) fn answers(server: IpAddr) -> bool {
-    let has_answered = |error: io::Error| error.kind() == io::ErrorKind::NotFound;
-    (0..2)
-        .any(|_| ask(SocketAddr::new(server, DNS_PORT), "localhost").err().is_none_or(has_answered))
+    (0..2).any(|_| ask(SocketAddr::new(server, DNS_PORT), "localhost").is_ok())
 }
 
 fn resolve_on_host(ClusterDns { server, domain }: &ClusterDns) -> Result<(), String> {
@@ -166,13 +164,29 @@ fn resolve(resolver: &[u8], port: u16) -> Result<(), String> {
     resolve_at(server, domain)
 }
 
-/// Asks for the API's Service in the domain of the Services.
+/// Asks for the API's Service in the domain of the Services, and then for a name that no cache on the node can have.
 fn resolve_at(server: SocketAddr, domain: &str) -> Result<(), String> {
-    let name = format!("kubernetes.default.{}", domain.trim_end_matches('.'));
-    ask(server, &name).map_err(|error| format!("{name} at {}: {}", server.ip(), describe(&error)))
+    let look_up = |service: &str, is_expected: fn(&Reply) -> bool| {
+        let name = format!("{service}.default.{}", domain.trim_end_matches('.'));
+        let reason = match ask(server, &name) {
+            Ok(reply) if is_expected(&reply) => return Ok(()),
+            Ok(reply) => format!("the answer has no address ({:?})", reply.code),
+            Err(error) => describe(&error),
+        };
+        Err(format!("{name} at {}: {reason}", server.ip()))
+    };
+
+    look_up("kubernetes", |reply| reply.has_address)?;
+    let unknown = format!("kup-play-{:x}", rand::random::<u32>());
+    look_up(&unknown, |reply| matches!(reply.code, RCODE::NameError | RCODE::NoError))
 }
 
-fn ask(server: SocketAddr, name: &str) -> io::Result<()> {
+struct Reply {
+    code: RCODE,
+    has_address: bool,
+}
+
+fn ask(server: SocketAddr, name: &str) -> io::Result<Reply> {
     // The Service of the API has the family of the cluster's DNS.
     let (any, kind) = match server {
         SocketAddr::V4(_) => (IpAddr::from(Ipv4Addr::UNSPECIFIED), TYPE::A),
@@ -191,13 +205,7 @@ fn ask(server: SocketAddr, name: &str) -> io::Result<()> {
     let mut buffer = [0; 1500];
     let length = socket.recv(&mut buffer)?;
     let reply = Packet::parse(&buffer[..length]).map_err(io::Error::other)?;
-    match reply.answers.is_empty() {
-        true => Err(io::Error::new(
-            io::ErrorKind::NotFound,
-            format!("the answer has no address ({:?})", reply.rcode()),
-        )),
-        false => Ok(()),
-    }
+    Ok(Reply { code: reply.rcode(), has_address: !reply.answers.is_empty() })
 }
 
 fn describe(error: &io::Error) -> String {
@@ -214,20 +222,23 @@ mod tests {
 
     use super::*;
 
-    /// Resolves with a server that knows only the API's Service in the domain `corp.example`.
-    fn resolve_in(domain: &str) -> Result<(), String> {
+    /// Resolves with a server that knows only the API's Service in the domain `corp.example`, and has a code for other names.
+    fn resolve_in(domain: &str, for_others: RCODE) -> Result<(), String> {
         let server = UdpSocket::bind("127.0.0.1:0").expect("a port");
         let port = server.local_addr().expect("an address").port();
         thread::spawn(move || {
             let mut buffer = [0; 512];
-            let (length, client) = server.recv_from(&mut buffer).expect("a query");
-            let mut reply = Packet::parse(&buffer[..length]).expect("a packet").into_reply();
-            let name = reply.questions[0].qname.clone();
-            if name.to_string() == "kubernetes.default.svc.corp.example" {
-                let address = RData::A(Ipv4Addr::LOCALHOST.into());
-                reply.answers.push(ResourceRecord::new(name, CLASS::IN, 30, address));
+            while let Ok((length, client)) = server.recv_from(&mut buffer) {
+                let mut reply = Packet::parse(&buffer[..length]).expect("a packet").into_reply();
+                let name = reply.questions[0].qname.clone();
+                if name.to_string() == "kubernetes.default.svc.corp.example" {
+                    let address = RData::A(Ipv4Addr::LOCALHOST.into());
+                    reply.answers.push(ResourceRecord::new(name, CLASS::IN, 30, address));
+                } else {
+                    *reply.rcode_mut() = for_others;
+                }
+                server.send_to(&reply.build_bytes_vec().expect("a reply"), client).expect("sent");
             }
-            server.send_to(&reply.build_bytes_vec().expect("a reply"), client).expect("sent");
         });
 
         let resolver = format!("search a.svc.{domain} svc.{domain}\nnameserver 127.0.0.1\n");
@@ -236,9 +247,17 @@ mod tests {
 
     #[test]
     fn lookup_needs_an_address_in_the_pods_domain() {
-        assert_eq!(resolve_in("corp.example"), Ok(()));
+        assert_eq!(resolve_in("corp.example", RCODE::NameError), Ok(()));
 
-        let error = resolve_in("cluster.local").expect_err("no address");
+        let error = resolve_in("cluster.local", RCODE::NameError).expect_err("no address");
         assert!(error.contains("svc.cluster.local at 127.0.0.1: the answer has no"), "{error}");
+    }
+
+    #[test]
+    fn cache_that_has_lost_its_server_does_not_pass() {
+        let error =
+            resolve_in("corp.example", RCODE::ServerFailure).expect_err("no answer of CoreDNS");
+
+        assert!(error.ends_with("(ServerFailure)"), "{error}");
     }
 }
