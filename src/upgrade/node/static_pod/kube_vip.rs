@@ -69,8 +69,10 @@ fn has_peer(pods: &str, own: &str) -> bool {
     })
 }
 
-fn is_local(address: &str) -> bool {
-    let mut resolved = (address, 0).to_socket_addrs().into_iter().flatten();
+/// Returns whether this host has one of the addresses or names in a list with commas.
+fn is_local(addresses: &str) -> bool {
+    let resolved = addresses.split(',').flat_map(|address| (address.trim(), 0).to_socket_addrs());
+    let mut resolved = resolved.flatten();
     resolved.any(|address| UdpSocket::bind(address).is_ok())
 }
 
@@ -146,5 +148,6 @@ mod tests {
 
         assert!(!has_peer(pods, "cp1") && has_peer(pods, "cp2"));
         assert!(is_local("127.0.0.1") && !is_local("192.0.2.1"));
+        assert!(is_local("2001:db8::10, 127.0.0.1") && !is_local("192.0.2.1,2001:db8::10"));
     }
 }
