@@ -72,6 +72,11 @@ fn members_without_a_control_plane_are_upgraded_one_at_a_time() {
     upgrade.args("--check --limit e3").run().assert_message("on e3.");
     assert_eq!(hosts.take_restarts(), [""; 0]);
 
+    let on_e3 = |command: &str| hosts.user.args("run e3 -b -m shell -a").arg(command).run();
+    on_e3("systemctl start etcd-events");
+    upgrade.code(2).run().assert_message("also runs it, and would get the new version unchecked");
+    on_e3(&format!("echo exit >{}", hosts.user.path("e3/events.yaml").display()));
+
     hosts.upgrade("broken").code(2).run().assert_message("The previous etcd runs again");
     assert_eq!(hosts.take_restarts(), ["w1", "w1"]);
     assert!(hosts.user.path("w1/var/backups/kup-play").exists());

@@ -93,6 +93,12 @@ systemctl() {
         echo $! >pid
         while [[ -e /proc/$!/exe && ! /proc/$!/exe -ef bin/etcd ]]; do sleep 0.02; done
         ;;
+    "start ")
+        # A second service with the same binary. It needs no port, because it waits for its configuration.
+        mkfifo events.yaml
+        setsid "$PWD/bin/etcd" --config-file events.yaml </dev/null >>log 2>&1 &
+        while [[ -e /proc/$!/exe && ! /proc/$!/exe -ef bin/etcd ]]; do sleep 0.02; done
+        ;;
     "show ExecStart") echo "$3={ path=$PWD/bin/etcd ; }" ;;
     "show EnvironmentFiles") echo "$3=/etc/etcd.env (ignore_errors=no)" ;;
     "show MainPID" | "show ExecMainStartTimestampMonotonic") echo "$3=$pid" ;;

@@ -399,6 +399,12 @@ pub fn failed(what: &str, path: &Path, error: &io::Error) -> Failure {
         .with("path", path.display().to_string())
 }
 
+/// Returns whether two paths lead to one existing file.
+pub fn is_same_file(one: &Path, other: &Path) -> bool {
+    let identity = |path| fs::metadata(path).map(|file| (file.dev(), file.ino())).ok();
+    identity(one).is_some_and(|one| Some(one) == identity(other))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

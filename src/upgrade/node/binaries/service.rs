@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::wait::{self, Attempt, Limit};
-use kup_host::module_utils::{Context, Failure, commands, shell_words};
+use kup_host::module_utils::files::is_same_file;
+use kup_host::module_utils::{Context, Failure, commands, processes, shell_words};
 use kup_host::version::Version;
 
 const PAUSE: Duration = Duration::from_millis(500);
@@ -83,6 +84,16 @@ impl Service<'_> {
     pub(crate) fn runs_at_least(self, version: Version) -> Result<bool, Failure> {
         let program = self.program()?;
         Ok(super::version(self.context, &program)? >= version && self.running() == Some(program))
+    }
+
+    /// Returns the processes outside of this service that run its binary.
+    pub(crate) fn other_users(self) -> Result<Vec<u32>, Failure> {
+        let (program, own) = (self.program()?, self.property("MainPID"));
+        let runs_program = |process: &u32| {
+            process.to_string() != own
+                && is_same_file(Path::new(&format!("/proc/{process}/exe")), &program)
+        };
+        Ok(processes::all().map(|(process, _)| process).filter(runs_program).collect())
     }
 
     /// Returns the file of the running process.

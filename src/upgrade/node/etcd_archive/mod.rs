@@ -94,7 +94,15 @@ impl Module for EtcdArchive {
             return Ok(Outcome::changed(has_settled));
         }
 
-        let installed = binaries::version(context, &service.program()?)?;
+        let program = service.program()?;
+        if let Some(process) = service.other_users()?.first() {
+            return Err(hinted!(
+                "cannot replace {}: process {process} also runs it, and would get the new version unchecked", program.display();
+                hint: "find its service with systemctl status {process}, and let that start a copy of the binary"
+            ));
+        }
+
+        let installed = binaries::version(context, &program)?;
         if drops_v2(installed, release.version)
             && let Some(found) = V2Use::find(context, &own.settings()?)?
         {

@@ -20,6 +20,7 @@ use crate::images::availability::{self, PullPolicy, Use};
 use crate::layout::Root;
 use crate::unit_file::UnitFile;
 use kup_host::credentials;
+use kup_host::module_utils::files::is_same_file;
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, tasks,
 };
@@ -194,11 +195,6 @@ fn has_changed(path: &Path, started: SystemTime) -> bool {
 }
 
 /// Returns whether two paths lead to the same file.
-fn is_same_file(one: &Path, other: &Path) -> bool {
-    let identity = |path| fs::metadata(path).map(|file| (file.dev(), file.ino())).ok();
-    identity(one).is_some_and(|one| Some(one) == identity(other))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
