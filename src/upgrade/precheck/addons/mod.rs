@@ -9,6 +9,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
+use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -37,6 +38,9 @@ pub(crate) struct Addon {
     images: TextList,
     /// Page that lists the supported versions.
     source: String,
+    /// Day on which the releases were last compared with that page, such as `2027-01-08`.
+    #[schemars(with = "Option<String>")]
+    checked: Option<Date>,
     /// First and last minor version of Kubernetes by release, such as `{v3.30: 1.31-1.35}`, or only the first one:
     /// `1.31+`.
     releases: BTreeMap<Release, Range>,
@@ -277,6 +281,8 @@ fn extended(own: &Addons) -> Addons {
         if !own.source.is_empty() {
             addon.source.clone_from(&own.source);
         }
+        // The day of the built-in rows says nothing about those of the user.
+        addon.checked = own.checked.or(addon.checked.filter(|_| own.releases.is_empty()));
         addon.consecutive = own.consecutive.or(addon.consecutive);
         addon.network = own.network.or(addon.network);
         addon.retired = own.retired.or(addon.retired);
@@ -377,7 +383,8 @@ impl Addon {
                         "its project has ended, so no release will support 1.{minor}: move to another add-on"
                     ),
                     false => format!(
-                        "no release is known that supports 1.{minor}: look for one at its source, or wait with the upgrade"
+                        "no release is known that supports 1.{minor}{}: look for one at its source, or wait with the upgrade",
+                        self.checked.map(|day| format!(", as of {day}")).unwrap_or_default()
                     ),
                 };
                 steps.push(Step { minor, advice, has_release: false });
@@ -607,5 +614,23 @@ App: {images: app, releases: {v1.0: 1.20-1.30, v1.1: 1.28-1.33}}";
         assert!(error("Calico: {releases: {3.30: 1.31-1.35}}").contains("such as v3.30"));
         assert!(error("Calico: {releases: {v3.30: 1.31}}").contains("a range such as 1.31-1.35"));
         assert!(error("Calico: {release: {}}").contains("unknown field"));
+    }
+
+    #[test]
+    fn advice_to_wait_says_how_old_the_table_is() {
+        let advice = |addons: &Addons| {
+            let installed = Version { major: 1, minor: 21, patch: 2 };
+            addons["cert-manager"].steps(installed, &(99..=99), Tolerance::NONE).remove(0).advice
+        };
+        let own =
+            serde_yaml::from_str("cert-manager: {releases: {v1.30: 1.40-1.42}}").expect("add-ons");
+
+        assert!(advice(&KNOWN).contains("supports 1.99, as of 20"), "{}", advice(&KNOWN));
+        assert!(advice(&extended(&own)).contains("supports 1.99: look"));
+        for (name, addon) in KNOWN.iter().filter(|(_, addon)| !addon.is_retired()) {
+            let has_end =
+                addon.releases.values().next_back().is_some_and(|range| range.to.is_some());
+            assert!(!has_end || addon.checked.is_some(), "{name} has no date");
+        }
     }
 }
