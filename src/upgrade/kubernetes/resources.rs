@@ -62,6 +62,17 @@ impl Amounts {
             })
     }
 
+    /// Returns whether an amount is above its limit, if there is one.
+    pub fn exceeds(&self, limits: &Self) -> bool {
+        let others = self
+            .others
+            .iter()
+            .filter_map(|(resource, amount)| Some((*amount, *limits.others.get(resource)?)));
+        let mut all =
+            [(self.cpu, limits.cpu), (self.memory, limits.memory)].into_iter().chain(others);
+        all.any(|(amount, limit)| limit > 0 && amount > limit)
+    }
+
     /// Describes the requests of a pod.
     pub fn describe(&self) -> Vec<String> {
         let mut all = Vec::new();

@@ -114,6 +114,15 @@ const ROWS: &[Row] = &[
         effect: "pods on one node can share a volume only if they have the same SELinux label; several workloads use these claims",
         fix: "if their labels differ or one is privileged, set seLinuxChangePolicy: Recursive in their securityContext",
     },
+    Row {
+        feature: "init-container-limits",
+        minors: &[releases::LIMITS_INIT_CONTAINERS],
+        id: Id::FeatureChanged,
+        severity: Severity::Error,
+        objects: |_, cluster| workloads(cluster, Pod::has_init_limit_above_its_own),
+        effect: "the API server refuses new pods in which an init container has a higher limit than the pod",
+        fix: "lower the limit of the init container, or raise spec.resources.limits",
+    },
 ];
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
@@ -139,7 +148,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
 pub(super) fn concerns_pods(from: u32, to: u32) -> bool {
     releases::WITHOUT_GIT_REPO
         .into_iter()
-        .chain([releases::FORBIDS_PROBE_HOSTS])
+        .chain([releases::FORBIDS_PROBE_HOSTS, releases::LIMITS_INIT_CONTAINERS])
         .any(|minor| from < minor && minor <= to)
 }
 
@@ -216,6 +225,8 @@ mod tests {
             claim("two")
         ]);
         pods[0]["spec"]["containers"] = json!([{"livenessProbe": {"tcpSocket": {"host": "db"}}}]);
+        pods[1]["spec"]["resources"] = json!({"limits": {"memory": "1Gi"}});
+        pods[1]["spec"]["initContainers"] = json!([{"resources": {"limits": {"cpu": "4", "memory": choose(json!("2Gi"), json!("1024Mi"))}}}]);
         pods[1]["spec"]["volumes"] = json!([claim("one")]);
         pods[1]["metadata"]["ownerReferences"][0]["name"] = choose(json!("other"), json!("app-1"));
 
@@ -256,16 +267,16 @@ mod tests {
     #[test]
     fn each_row_appears_only_for_objects_that_match() {
         assert_eq!(
-            features(true, "v1.32.3", "1.37.3"),
+            features(true, "v1.32.3", "1.38.0"),
             ROWS.iter().map(|row| row.feature).collect::<Vec<_>>()
         );
-        assert_eq!(features(false, "v1.32.3", "1.37.3"), [""; 0]);
+        assert_eq!(features(false, "v1.32.3", "1.38.0"), [""; 0]);
     }
 
     #[test]
     fn row_appears_only_for_its_versions() {
         assert_eq!(features(true, "v1.32.3", "1.33.4"), ["portworxVolume", "gitRepo"]);
-        assert_eq!(features(true, "v1.37.3", "1.38.0"), ["ipvs", "PreferClose", "externalIPs"]);
+        assert_eq!(features(true, "v1.38.0", "1.39.0"), ["ipvs", "PreferClose", "externalIPs"]);
         assert_eq!(features(true, "v1.36.1", "1.36.3"), [""; 0]);
     }
 }

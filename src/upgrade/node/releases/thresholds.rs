@@ -88,3 +88,5 @@ pub const DEPRECATES_EXTERNAL_IPS: u32 = 36;
 pub const WITHOUT_FLEX_VOLUME_MOUNT: u32 = 36;
 /// First minor version that mounts all volumes with their pod's SELinux label.
 pub const MOUNTS_WITH_LABELS: u32 = 37;
+/// First minor version that refuses a pod whose init container has a higher limit than the pod.
+pub const LIMITS_INIT_CONTAINERS: u32 = 38;

@@ -98,6 +98,7 @@ partial::structs! {
 
     pub struct Resources {
         pub requests: Amounts,
+        limits: Option<Box<Amounts>>,
     }
 
     pub struct Status {
@@ -217,6 +218,17 @@ impl Object for Pod {
 }
 
 impl Pod {
+    /// Returns whether an init container has a higher limit than the whole pod.
+    pub fn has_init_limit_above_its_own(&self) -> bool {
+        let Some(own) = &self.spec.resources.limits else { return false };
+        let mut limits = self
+            .spec
+            .init_containers
+            .iter()
+            .filter_map(|container| container.resources.limits.as_ref());
+        limits.any(|limits| limits.exceeds(own))
+    }
+
     /// Reads a complete pod.
     pub fn read(object: &Json) -> Result<Self, ApiError> {
         decode(object)
