@@ -123,6 +123,17 @@ const ROWS: &[Row] = &[
         effect: "the API server refuses new pods in which an init container has a higher limit than the pod",
         fix: "lower the limit of the init container, or raise spec.resources.limits",
     },
+    Row {
+        feature: "oidc-keys",
+        minors: &[releases::LIMITS_OIDC_KEYS],
+        id: Id::FeatureChanged,
+        severity: Severity::Error,
+        objects: |world, _| {
+            world.facts().flat_map(|(_, facts)| facts.large_oidc_keys.clone()).collect()
+        },
+        effect: "the API server refuses all tokens of an OIDC issuer that has an RSA key of more than 4096 bits",
+        fix: "replace that key at the issuer",
+    },
 ];
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
@@ -141,7 +152,24 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         let finding = Finding::info(row.id, row.feature, evidence).affecting(objects).fix(row.fix);
         Some(Finding { severity: row.severity, ..finding })
     });
-    findings.collect()
+    findings.chain(last_id(world)).collect()
+}
+
+/// Reports the hosts on which the new kubelet would not start. Patch versions have this change too, so it is not a row.
+fn last_id(world: &World) -> Option<Finding> {
+    let hosts = world.facts().filter(|(_, facts)| facts.maps_last_id);
+    let hosts: Vec<_> = hosts.map(|(host, _)| host.to_owned()).collect();
+    if hosts.is_empty() || !releases::refuses_last_id(world.last()) {
+        return None;
+    }
+
+    let evidence = format!(
+        "the kubelet of v{} does not start if its range for user namespaces includes the ID 4294967295: {}",
+        world.last(),
+        first_few(&hosts)
+    );
+    let fix = "reduce the count of the user kubelet in /etc/subuid and /etc/subgid by its idsPerPod, which is 65536 by default";
+    Some(Finding::error(Id::FeatureChanged, "subuid", evidence).affecting(hosts).fix(fix))
 }
 
 /// Returns whether a row about the pods of workloads applies to an upgrade, so that those of CronJobs are needed.
@@ -251,7 +279,8 @@ mod tests {
         }
 
         let manifests = vec![Manifest { refers_to_api: matches, ..Manifest::default() }];
-        (Facts { manifests, enforces_selinux: true, ..Facts::default() }, cluster)
+        let large_oidc_keys = Vec::from_iter(matches.then(|| "https://login.example".to_owned()));
+        (Facts { manifests, large_oidc_keys, enforces_selinux: true, ..Facts::default() }, cluster)
     }
 
     fn features(matches: bool, from: &str, to: &str) -> Vec<String> {
@@ -278,5 +307,19 @@ mod tests {
         assert_eq!(features(true, "v1.32.3", "1.33.4"), ["portworxVolume", "gitRepo"]);
         assert_eq!(features(true, "v1.38.0", "1.39.0"), ["ipvs", "PreferClose", "externalIPs"]);
         assert_eq!(features(true, "v1.36.1", "1.36.3"), [""; 0]);
+    }
+
+    #[test]
+    fn last_id_is_refused_from_the_patch_that_checks_it() {
+        let stops = |target: &str, maps_last_id| {
+            last_id(&world_with(target, vec![("w1", Facts { maps_last_id, ..Facts::default() })]))
+                .is_some_and(|finding| finding.stops())
+        };
+
+        assert_eq!(
+            ["1.34.9", "1.37.2", "1.37.3", "1.38.0"].map(|target| stops(target, true)),
+            [false, false, true, true]
+        );
+        assert!(!stops("1.38.0", false));
     }
 }

@@ -36,6 +36,10 @@ pub struct Facts {
     /// Changes of the kubelet's settings that its next start applies.
     pub pending: Pending,
     pub enforces_selinux: bool,
+    /// OIDC issuers of its API server that have an RSA key of more than 4096 bits, if the target refuses those.
+    pub large_oidc_keys: Vec<String>,
+    /// Set if the kubelet's range for user namespaces includes the ID 2^32 - 1.
+    pub maps_last_id: bool,
     /// Options of the kubelet and of the control plane's components, each as `--NAME=VALUE`, by the
     /// file that sets them.
     pub options: BTreeMap<String, Vec<String>>,

@@ -2,6 +2,7 @@
 //! nothing.
 
 mod facts;
+mod oidc;
 mod packages;
 mod system;
 
@@ -15,9 +16,11 @@ use serde::{Deserialize, Serialize};
 use super::etcd::LocalMember;
 use super::kubelet::{self, options};
 use super::pki;
+use crate::image::Image;
 use crate::layout::{self, Root};
+use crate::releases::LIMITS_OIDC_KEYS;
 use crate::room::{self, Disk, Watched};
-use crate::static_pod::chain;
+use crate::static_pod::{self, chain};
 use crate::{etcd, images, search_path};
 use kup_host::module_utils::args::Text;
 use kup_host::module_utils::programs::{Settings, Source};
@@ -25,6 +28,7 @@ use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
     mounts, processes, tasks,
 };
+use kup_host::version::Version;
 
 pub use super::kubelet::checkpoint::{Checkpoint, Manager, Override};
 pub use super::kubelet::options::feature_gate_option;
@@ -86,6 +90,11 @@ impl Module for PrecheckHost {
         };
         let versions = versions.inspect_err(|failure| unread.push(format!("versions: {failure}")));
 
+        let large_oidc_keys = self.large_oidc_keys(context).unwrap_or_else(|failure| {
+            unread.push(format!("keys of an OIDC issuer: {failure}"));
+            Vec::new()
+        });
+
         // Many of these facts depend on the command line of the kubelet.
         let _processes = processes::Snapshot::take();
         let watched = Watched::read(context);
@@ -102,6 +111,8 @@ impl Module for PrecheckHost {
             pending: settings.pending(),
             enforces_selinux: std::fs::read("/sys/fs/selinux/enforce")
                 .is_ok_and(|mode| mode.starts_with(b"1")),
+            large_oidc_keys,
+            maps_last_id: system::maps_last_id(context),
             options: options::all(Path::new("/")),
             checkpoints: kubelet::checkpoint::all(&settings),
             kubelet_server: system::kubelet_server(),
@@ -116,7 +127,7 @@ impl Module for PrecheckHost {
             manifests: system::manifests(),
             components,
             hiding: search_path::hiding(context),
-            etcd_image: crate::static_pod::images(Root::HOST).remove(crate::layout::ETCD),
+            etcd_image: static_pod::images(Root::HOST).remove(crate::layout::ETCD),
             packages,
             has_etcd_service: etcd.as_ref().is_some_and(|etcd| etcd.external)
                 && LocalMember::external(context, Root::HOST)
@@ -136,6 +147,23 @@ impl Module for PrecheckHost {
 }
 
 impl PrecheckHost {
+    /// Asks the OIDC issuers, but only before the upgrade that limits their keys.
+    fn large_oidc_keys(&self, context: &Context) -> Result<Vec<String>, Failure> {
+        let has_limit =
+            |version: Option<Version>| version.is_some_and(|own| own.minor >= LIMITS_OIDC_KEYS);
+        let target = Version::parse(&self.package_version.0.replace('*', "0"));
+
+        match static_pod::manifest(Root::HOST, layout::API_SERVER) {
+            Some(own)
+                if has_limit(target)
+                    && !has_limit(own.image().and_then(|image| Image::new(image).version())) =>
+            {
+                oidc::with_large_keys(context, &own)
+            }
+            _ => Ok(Vec::new()),
+        }
+    }
+
     pub fn call(
         package_version: Text,
         backup_folder: PathBuf,

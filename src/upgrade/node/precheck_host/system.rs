@@ -10,10 +10,24 @@ use super::facts::Manifest;
 use crate::kubeconfig::Kubeconfig;
 use crate::object::Object;
 use crate::{kubelet, layout};
+use kup_host::module_utils::{Context, commands};
 
 /// Returns the server in the kubelet's kubeconfig.
 pub(super) fn kubelet_server() -> Option<String> {
     Kubeconfig::server(Path::new(layout::KUBELET_CONF))
+}
+
+/// Returns whether the IDs for user namespaces include the last one. It asks for them as the kubelet does.
+pub(super) fn maps_last_id(context: &Context) -> bool {
+    let ranges = commands::query(context, "getsubids", [layout::KUBELET]);
+    ranges.is_some_and(|ranges| includes_last_id(&ranges))
+        && commands::query(context, "getent", ["passwd", layout::KUBELET]).is_some()
+}
+
+/// Reads a line such as `0: kubelet 65536 7208960`.
+fn includes_last_id(range: &str) -> bool {
+    let start_and_count = range.split_whitespace().skip(2).take(2).flat_map(str::parse::<u32>);
+    start_and_count.map(u64::from).sum::<u64>() > u64::from(u32::MAX)
 }
 
 /// Returns whether a path is on a file system that is mounted read-only, or would be.
@@ -132,5 +146,11 @@ mod tests {
 
         assert!(refers("{containers: [{env: [{valueFrom: {secretKeyRef: {name: a}}}]}]}"));
         assert!(!refers("{imagePullSecrets: [], volumes: [{name: secret, hostPath: {path: /a}}]}"));
+    }
+
+    #[test]
+    fn range_includes_the_last_id_only_if_it_ends_there() {
+        assert!(includes_last_id("0: kubelet 65536 4294901760\n"));
+        assert!(!includes_last_id("0: kubelet 65536 4294836224\n"));
     }
 }

@@ -1,5 +1,7 @@
 //! The minor versions of Kubernetes from which its programs behave differently.
 
+use kup_host::version::Version;
+
 /// Minor versions that need a special treatment, which later ones do not get.
 pub struct Range {
     pub first: u32,
@@ -62,6 +64,11 @@ pub const WITHOUT_CGROUP_V1: u32 = 35;
 /// First minor version whose kubelet keeps the readiness of its pods when it restarts.
 pub const KEEPS_READINESS: u32 = 35;
 
+/// Returns whether a kubelet refuses a range for user namespaces that includes the last ID, 2^32 - 1.
+pub fn refuses_last_id(kubelet: Version) -> bool {
+    matches!((kubelet.minor, kubelet.patch), (35, 11..) | (36, 7..) | (37, 3..) | (38.., _))
+}
+
 // The control plane
 
 /// First minor version whose disruption controller accepts pods without a controller under relative budgets
@@ -69,6 +76,8 @@ pub const KEEPS_READINESS: u32 = 35;
 pub const COUNTS_RELEASED_PODS: u32 = 23;
 /// First minor version that has all flags for the emulation of an earlier version.
 pub const EMULATION_SINCE: u32 = 33;
+/// First minor version whose API server refuses the keys of an OIDC issuer if one is an RSA key of more than 4096 bits.
+pub const LIMITS_OIDC_KEYS: u32 = 38;
 
 // The objects of users
 
