@@ -90,4 +90,20 @@ fn members_without_a_control_plane_are_upgraded_one_at_a_time() {
     upgrade.run();
     assert_eq!(hosts.take_restarts(), [""; 0]);
     cluster.assert_restored();
+
+    // Only the first releases of 3.7 need a snapshot after the entries of these starts.
+    let has_snapshot_before = |version: &str| {
+        let task = format!(
+            r#"{{"state": "installed", "source": {{"version": "{version}", "url": "file:///missing"}}}}"#
+        );
+        hosts
+            .user
+            .args("run e3 -b -m etcd_archive -a")
+            .arg(task)
+            .code(2)
+            .run()
+            .assert_message("cannot download");
+        on_e3("ls /var/lib/etcd/member/snap").contains(".snap")
+    };
+    assert_eq!(["3.7.4", "3.7.3"].map(has_snapshot_before), [false, true]);
 }

@@ -14,6 +14,7 @@ pub(crate) mod data;
 mod external;
 mod member;
 mod metrics;
+pub(crate) mod old_log;
 mod protobuf;
 pub(crate) mod tool;
 mod v2;

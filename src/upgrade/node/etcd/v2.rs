@@ -55,9 +55,7 @@ impl V2Use {
             return Ok(Some(Self::Api));
         }
 
-        let data = member.data_dir.join("member");
-        let log = member.wal_dir.clone().unwrap_or_else(|| data.join("wal"));
-        find_in_data(&data.join("snap"), &log).map_err(|error| cannot("read", &data, &error))
+        read_data(member, find_in_data)
     }
 
     /// Returns the steps that remove it.
@@ -72,6 +70,21 @@ impl V2Use {
              then restore the count, and restart them again"
         )
     }
+}
+
+/// Returns whether the member's next start replays a v2 entry, even one that etcd 3.5 has written for itself.
+pub(super) fn has_entries(member: &LocalMember) -> Result<bool, Failure> {
+    read_data(member, replays_entry)
+}
+
+/// Calls a function with the directories of the member's snapshots and of its log.
+fn read_data<T>(
+    member: &LocalMember,
+    read: fn(&Path, &Path) -> io::Result<T>,
+) -> Result<T, Failure> {
+    let data = member.data_dir.join("member");
+    let log = member.wal_dir.clone().unwrap_or_else(|| data.join("wal"));
+    read(&data.join("snap"), &log).map_err(|error| cannot("read", &data, &error))
 }
 
 /// Returns whether the running process has the API, or the next one would.
@@ -103,17 +116,36 @@ fn find_in_data(snapshots: &Path, log: &Path) -> io::Result<Option<V2Use>> {
         applied = index;
     }
 
+    Ok(has_entry(log, applied, &[Author::Client])?.then_some(V2Use::Requests))
+}
+
+fn replays_entry(snapshots: &Path, log: &Path) -> io::Result<bool> {
+    let applied = numbered_files(snapshots, "snap")?.pop().map_or(0, |(index, _)| index);
+    has_entry(log, applied, &[Author::Client, Author::Etcd])
+}
+
+/// The origin of a v2 entry.
+#[derive(PartialEq)]
+enum Author {
+    Client,
+    Etcd,
+}
+
+/// Returns whether the log has a v2 entry of these authors after an index.
+fn has_entry(log: &Path, applied: u64, authors: &[Author]) -> io::Result<bool> {
     let files = numbered_files(log, "wal")?;
     if files.is_empty() {
         return Err(invalid("it has no log"));
     }
     let first = files.iter().rposition(|(index, _)| *index <= applied).unwrap_or(0);
     for (_, path) in &files[first..] {
-        if has_requests(BufReader::new(File::open(path)?), applied)? {
-            return Ok(Some(V2Use::Requests));
+        let is_wanted =
+            |record: &[u8]| author(record, applied).is_some_and(|own| authors.contains(&own));
+        if has_record(BufReader::new(File::open(path)?), is_wanted)? {
+            return Ok(true);
         }
     }
-    Ok(None)
+    Ok(false)
 }
 
 fn invalid(reason: &str) -> io::Error {
@@ -157,8 +189,8 @@ fn has_keys(file: &[u8]) -> Option<bool> {
     Some(directories.any(|(_, node)| node.children.is_some_and(|keys| !keys.is_empty())))
 }
 
-/// Returns whether a file of the log has a v2 request of a client after an index.
-fn has_requests(mut file: impl Read, applied: u64) -> io::Result<bool> {
+/// Returns whether a file of the log has such a record.
+fn has_record(mut file: impl Read, is_wanted: impl Fn(&[u8]) -> bool) -> io::Result<bool> {
     let mut record = Vec::new();
     loop {
         // Seven bytes have the length of the record, and the eighth has the length of its padding.
@@ -175,7 +207,7 @@ fn has_requests(mut file: impl Read, applied: u64) -> io::Result<bool> {
 
         record.clear();
         file.by_ref().take(length).read_to_end(&mut record)?;
-        if is_request(&record, applied) == Some(true) {
+        if is_wanted(&record) {
             return Ok(true);
         }
         io::copy(&mut file.by_ref().take(u64::from(frame[7] & 7)), &mut io::sink())?;
@@ -183,7 +215,7 @@ fn has_requests(mut file: impl Read, applied: u64) -> io::Result<bool> {
 }
 
 /// Returns `None` for a record without a v2 request, such as one that etcd is writing at this moment.
-fn is_request(record: &[u8], applied: u64) -> Option<bool> {
+fn author(record: &[u8], applied: u64) -> Option<Author> {
     let record = fields(record).filter(|record| number(record, RECORD_TYPE) == ENTRY)?;
     let entry = fields(bytes(&record, RECORD_DATA)?)?;
     if number(&entry, ENTRY_TYPE) != NORMAL || number(&entry, ENTRY_INDEX) <= applied {
@@ -193,7 +225,8 @@ fn is_request(record: &[u8], applied: u64) -> Option<bool> {
     // A v3 request does not have the field of the method.
     let request = fields(bytes(&entry, ENTRY_DATA)?)?;
     let (method, path) = (bytes(&request, METHOD)?, bytes(&request, PATH)?);
-    Some(method != b"PUT" || !path.starts_with(format!("/{OWN}/").as_bytes()))
+    let is_own = method == b"PUT" && path.starts_with(format!("/{OWN}/").as_bytes());
+    Some(if is_own { Author::Etcd } else { Author::Client })
 }
 
 fn bytes<'a>(fields: &[(u64, Field<'a>)], wanted: u64) -> Option<&'a [u8]> {
@@ -237,6 +270,9 @@ mod tests {
             }
 
             assert_eq!(find_in_data(data, data).expect("read"), expected, "{log} {snapshot:?}");
+            // Each log begins with the entries of etcd's own start.
+            let is_covered = snapshot.is_some_and(|(_, index)| index >= 6);
+            assert_eq!(replays_entry(data, data).expect("read"), !is_covered, "{log} {snapshot:?}");
         }
     }
 }

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use crate::binaries::{self, Checksums, File, Health, Release, Replacement, Service};
 use crate::etcd::{self, Etcd, LocalMember, Member, V2Use};
 use crate::layout::{ETCD, Root};
-use crate::releases::etcd::drops_v2;
+use crate::releases::etcd::{crashes_on_old_log, drops_v2};
 use crate::wait::{self, Limit};
 use kup_host::module_utils::args::{Number, Text};
 use kup_host::module_utils::files::{cannot, write_private};
@@ -120,6 +120,9 @@ impl Module for EtcdArchive {
             return Ok(Outcome::changed(changed).with("warnings", settings.warnings));
         }
 
+        if crashes_on_old_log(installed, release.version) {
+            etcd::old_log::supersede(context, &own.settings()?)?;
+        }
         let replaced = replace(&replacement, &release, settings);
         // After a failure, the next run may have another source.
         replaced.and(release.delete())?;

@@ -6,6 +6,7 @@ mod certs;
 mod components;
 mod diff;
 mod dry_run;
+mod etcd_step;
 mod failure;
 mod flags;
 #[cfg(test)]

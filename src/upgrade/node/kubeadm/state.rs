@@ -76,14 +76,8 @@ pub(super) fn cluster_version(
     kubeconfig: &str,
     with_addons: bool,
 ) -> Option<Version> {
-    let get = |words: &[&str]| {
-        let output =
-            Kubectl::new(context, kubeconfig).run(&[&["get"], words].concat(), None).ok()?;
-        output.success().then_some(output.stdout)
-    };
-    let configuration =
-        get(&["configmap", "kubeadm-config", "-o", "jsonpath={.data.ClusterConfiguration}"])?;
-    let configuration = ClusterConfiguration::from_text(&configuration);
+    let get = |words: &[&str]| get(context, kubeconfig, words);
+    let configuration = configuration(context, kubeconfig)?;
     let version = configuration.version()?;
     if !with_addons {
         return Some(version);
@@ -118,6 +112,17 @@ pub(super) fn files() -> BTreeMap<String, String> {
         }
     }
     files
+}
+
+/// Returns kubeadm's configuration of the cluster, if the API answers.
+pub(super) fn configuration(context: &Context, kubeconfig: &str) -> Option<ClusterConfiguration> {
+    let words = ["configmap", "kubeadm-config", "-o", "jsonpath={.data.ClusterConfiguration}"];
+    get(context, kubeconfig, &words).map(|text| ClusterConfiguration::from_text(&text))
+}
+
+fn get(context: &Context, kubeconfig: &str, words: &[&str]) -> Option<String> {
+    let output = Kubectl::new(context, kubeconfig).run(&[&["get"], words].concat(), None).ok()?;
+    output.success().then_some(output.stdout)
 }
 
 #[cfg(test)]

@@ -46,6 +46,7 @@ impl Kubeadm {
                 .with_output(&Checks::from(&output));
             return Ok(with_diffs(outcome, &before, &after, context));
         }
+        self.prepare_etcd(context, target)?;
         // If interrupted, it could leave manifests out of place.
         let process = |words: &[String]| self.process(context, words).uninterrupted();
         let mut safeguard = Safeguard::new(context, self, target)?;

@@ -54,9 +54,20 @@ pub const V3_7: Release = Release {
 /// Minor versions of etcd in their order.
 pub const RELEASES: [&Release; 2] = [&V3_6, &V3_7];
 
+/// Returns whether kubeadm installs etcd 3.7 or later, for a version of Kubernetes and the tag that the configuration pins.
+pub fn installs_3_7(kubernetes: Version, pinned: Option<Version>) -> bool {
+    pinned.map_or(kubernetes.minor >= V3_7.kubernetes, |etcd| etcd.minor >= V3_7.minor)
+}
+
 /// Returns whether an upgrade leads to the first version that crashes on data of the v2 API.
 pub fn drops_v2(old: Version, new: Version) -> bool {
     old.minor < V3_6.minor && new.minor >= V3_6.minor
+}
+
+/// Returns whether an upgrade leads to a version that crashes when it replays the entries that 3.5 writes to its log at each
+/// start (etcd-io/etcd#22804).
+pub fn crashes_on_old_log(old: Version, new: Version) -> bool {
+    old.minor < V3_7.minor && new.minor == V3_7.minor && new.patch < 4
 }
 
 /// Oldest external etcd that kubeadm supports, from a minor version of Kubernetes on, latest first.
