@@ -10,8 +10,9 @@
 #   5. Restart the kubelet                                 kubeadm/kubelet.yml
 #   6. Uncordon the node                                   tasks/node.yml
 #
-# Beyond the guide, edits.yml keeps manual edits, tasks/node-test.yml and tasks/node-back.yml test each node, and
-# tasks/checkpoint.yml and tasks/failure.yml decide how the run continues after a failure.
+# Beyond the guide, edits.yml keeps manual edits, kubeadm/etcd-patch.yml prepares etcd for 3.7, tasks/node-test.yml and
+# tasks/node-back.yml test each node, and tasks/checkpoint.yml and tasks/failure.yml decide how the run
+# continues after a failure.
 - import_playbook: plan.yml
   when: kup.plan is none
 
@@ -44,6 +45,30 @@
       cluster_test: {state: measured}
       register: kup_network
       when: kup.plan.has_control_plane
+
+- name: Prepare etcd for its next minor version
+  hosts: kube_control_plane
+  serial: 1
+  become: true
+  gather_facts: false
+  tasks:
+    - when: inventory_hostname in kup.plan.etcd
+      block:
+        - name: Pull the image of etcd
+          image_pull: {images: ["{{ kup.plan.etcd[inventory_hostname] }}"], fail: always}
+
+        - name: Check that the node of this member can start pods
+          pod_start: {hosts: ["{{ inventory_hostname }}"]}
+
+        - name: Check that etcd can start again
+          next_start: {programs: [etcd]}
+
+        - import_tasks: tasks/node.yml
+          vars:
+            node_procedure: upgrade-etcd
+            node_steps: ../kubeadm/etcd-patch.yml
+            node_gate: components
+            node_drain: false
 
 # First the components of all control plane nodes, then their kubelets: a load balancer can send a kubelet to any API
 # server, and none of them must be older than the kubelet (kubernetes/kubernetes#127316).

@@ -1,8 +1,11 @@
 //! `upgrade-etcd.yml` on three scripted control plane hosts, and on real members that have hosts of their own.
 
-use crate::cluster::{Call, Cluster};
+use serde_json::json;
+
+use crate::cluster::{Call, Cluster, Kind};
 use crate::hooks::closed_window;
 use crate::support::hooks::of_nodes;
+use crate::support::versions::{new, number, old};
 
 const MEMBERS: [&str; 3] = ["cp1", "cp2", "cp3"];
 
@@ -43,6 +46,42 @@ fn members_get_the_window_and_the_hooks_and_a_failure_stops_the_rest() {
     assert_eq!(upgraded(), [true; 3]);
     assert_eq!(user.take_hooks(), of_nodes(&["cp2", "cp3"]));
     cluster.assert_restored();
+}
+
+/// A pin lets the lab's version of Kubernetes bring etcd 3.7.
+#[test]
+fn upgrade_patches_all_members_before_kubeadm_runs() {
+    let (cluster, hosts) = Cluster::with_hosts(&MEMBERS);
+    let user = hosts.user(&cluster);
+    let members = MEMBERS.map(|name| format!("kube-system/etcd-{name}"));
+    for (name, pod) in MEMBERS.iter().zip(&members) {
+        cluster.apply(&json!({
+            "apiVersion": "v1", "kind": "Pod",
+            "metadata": {"name": format!("etcd-{name}"), "namespace": "kube-system", "annotations": {"kubernetes.io/config.mirror": "scripted"}},
+            "spec": {"nodeName": name, "containers": [{"name": "etcd", "image": "etcd:3.6.8-0"}]},
+        }));
+        cluster.wait_for(Kind::POD, pod, |pod| pod["status"]["phase"] == "Running");
+    }
+    cluster.configure(|configuration| {
+        configuration["etcd"] = json!({"local": {"imageTag": "3.7.0-0"}});
+    });
+    let upgrade = user.args("upgrade --yes --to").arg(new());
+    let patched =
+        || MEMBERS.map(|name| hosts.host(name).member.image.as_deref() == Some("etcd:3.6.11-0"));
+
+    upgrade.args("--limit cp1").code(2).run().assert_message("this run leaves out cp2");
+    upgrade.arg("--check").run().assert_message("etcd gets etcd:3.6.11-0 on cp1, cp2, cp3");
+    assert_eq!(patched(), [false; 3]);
+
+    hosts.fail(Call { turn: 1, ..Call::first("cp2", "static_pods") });
+    upgrade.code(2).run();
+    assert_eq!(patched(), [true, false, false]);
+    assert_eq!(hosts.host("cp1").packages["kubeadm"], number(old()));
+
+    let calls = hosts.callers("static_pods").len();
+    upgrade.run();
+    assert_eq!(hosts.callers("static_pods")[calls..], ["cp2", "cp3"]);
+    assert_eq!(hosts.kubelets(), [new(); 3]);
 }
 
 #[test]

@@ -11,14 +11,15 @@ mod refusal;
 #[cfg(test)]
 mod sequences;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::kubelets::{Kubelets, is_too_old};
 pub(crate) use self::observed::{
-    Access, ApiView, Observed, apiservers, cluster_configuration, configured_emulation, usual_roles,
+    Access, ApiView, Observed, apiservers, cluster_configuration, configured_emulation,
+    etcd_images, usual_roles,
 };
 use self::observed::{Node, Role};
 pub(crate) use self::refusal::{Refusal, refusals};
@@ -28,6 +29,8 @@ use crate::upgrade::cluster::NodeNames;
 use crate::upgrade::cluster::Roles;
 use kup_host::version::Version;
 use kup_node::emulation::Step;
+use kup_node::image::Image;
+use kup_node::releases::etcd::{V3_7, image_like, installs_3_7, needs_patch};
 pub(crate) use kup_node::releases::skew::{kubeadm_skew, kubelet_skew};
 
 /// An upgrade that the user has asked for, to one version.
@@ -68,6 +71,9 @@ pub(crate) struct Plan {
     /// Versions of containerd that this version or a later one of the run replaces, such as `1.7.27 to 2.2.0`.
     #[serde(default)]
     pub containerd_steps: BTreeSet<String>,
+    /// Control plane nodes whose etcd gets a later patch version before kubeadm runs, each with that image.
+    #[serde(default)]
+    pub etcd: BTreeMap<String, String>,
     /// Control plane nodes that a rollback cannot restore, because somebody has begun to upgrade
     /// them without a backup.
     pub without_rollback: BTreeSet<String>,
@@ -113,6 +119,9 @@ impl Plan {
                 .filter(|_| request.step != Step::Soak)
                 .filter_map(|node| containerd::step(&node.runtime, &request.containerd))
                 .collect(),
+            etcd: hosts()
+                .filter_map(|node| Some((node.name.clone(), etcd_patch(observed, node, request)?)))
+                .collect(),
             without_rollback: names(
                 hosts().filter(|node| lacks_previous_state(observed, node, request.target)),
             ),
@@ -127,6 +136,11 @@ impl Plan {
             hosts: names.hosts(&self.hosts),
             drained: names.hosts(&self.drained),
             containerd: names.hosts(&self.containerd),
+            etcd: self
+                .etcd
+                .iter()
+                .map(|(node, image)| (names.host(node).to_owned(), image.clone()))
+                .collect(),
             without_rollback: names.hosts(&self.without_rollback),
             left: names.hosts(&self.left),
             ..self
@@ -190,6 +204,14 @@ fn differs(installed: Option<Version>, target: Version) -> bool {
 
 fn needs_containerd(node: &Node, request: &Request) -> bool {
     request.upgrades_kubelets() && containerd::is_older(&node.runtime, &request.containerd)
+}
+
+/// Returns the image that the node's etcd needs before kubeadm installs 3.7. A soak leaves etcd alone.
+fn etcd_patch(observed: &Observed, node: &Node, request: &Request) -> Option<String> {
+    let running = node.etcd.as_deref()?;
+    let is_due = request.step != Step::Soak && installs_3_7(request.target, observed.pinned_etcd);
+    (is_due && needs_patch(Image::new(running).version()?))
+        .then(|| image_like(running, V3_7.safe_from))
 }
 
 /// Returns whether kubeadm has to change the cluster's configuration or kube-proxy.
@@ -307,5 +329,32 @@ mod tests {
 
         assert_eq!(list(&plan.hosts), ["cp1", "cp2"]);
         assert!(plan.drained.is_empty() && !plan.upgrades_kubelets);
+    }
+
+    #[test]
+    fn etcd_is_patched_only_before_kubeadm_installs_3_7() {
+        let patched = |request: Request, pinned: &str| {
+            let mut observed = cluster("1.36.8", 3, 1);
+            observed.pinned_etcd = Version::parse(pinned);
+            for (node, tag) in
+                observed.nodes.iter_mut().zip(["3.6.11-0", "3.6.8-0", "v3.6.8@sha256:ab"])
+            {
+                node.etcd = Some(format!("mirror:5000/etcd:{tag}"));
+            }
+            let plan = Plan::new(&observed, &request);
+            plan.etcd.iter().map(|(node, image)| format!("{node} {image}")).collect::<Vec<_>>()
+        };
+
+        for pinned in ["", "3.7.5-0"] {
+            assert_eq!(
+                patched(request("1.37.4"), pinned),
+                ["cp2 mirror:5000/etcd:3.6.11-0", "cp3 mirror:5000/etcd:v3.6.11"]
+            );
+        }
+        assert!(
+            patched(request("1.37.4"), "3.6.8-0").is_empty()
+                && patched(request("1.36.9"), "").is_empty()
+        );
+        assert!(patched(Request { step: Step::Soak, ..request("1.37.4") }, "").is_empty());
     }
 }

@@ -11,9 +11,9 @@ use crate::upgrade::cluster::Roles;
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::version::Version;
 use kup_node::cluster_configuration::ClusterConfiguration;
-use kup_node::emulation;
 use kup_node::host_state::Versions;
-use kup_node::layout::COMPONENTS;
+use kup_node::layout::{COMPONENTS, ETCD};
+use kup_node::{emulation, etcd_flags};
 
 static KUBEADM_CONFIG: ObjectPath =
     ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kubeadm-config");
@@ -28,6 +28,8 @@ pub(crate) struct Observed {
     pub(super) configured: Option<Version>,
     /// Whether that configuration lets the control plane emulate a version.
     pub(super) is_emulation_configured: bool,
+    /// Version of etcd that this configuration pins.
+    pub(super) pinned_etcd: Option<Version>,
     /// Version of the newest pod of kube-proxy, if kubeadm manages it.
     pub(super) proxy: Option<Version>,
     /// The control plane nodes in the order of the inventory, then the other nodes.
@@ -45,6 +47,8 @@ pub(super) struct Node {
     pub runtime: String,
     /// Static pods of Kubernetes that run, with their versions if the images have one.
     pub components: BTreeMap<String, Option<Version>>,
+    /// Image of its member of etcd, if that is a static pod.
+    pub etcd: Option<String>,
     /// Version that its API server emulates.
     pub emulated: Option<Version>,
     pub access: Access,
@@ -121,6 +125,7 @@ impl Observed {
     ) -> Self {
         let objects: BTreeMap<_, _> = api.nodes.iter().map(|node| (node.name(), node)).collect();
         let mut components = component_versions(api.pods);
+        let mut etcd = etcd_images(api.pods);
 
         // A control plane node comes first even if it has no Node, so that no other one takes its place.
         let mut names = inventory.control_planes.clone();
@@ -138,6 +143,7 @@ impl Observed {
                 kubelet: object.and_then(|node| node.kubelet()),
                 runtime: object.map(|node| node.runtime().to_owned()).unwrap_or_default(),
                 components: components.remove(&name).unwrap_or_default(),
+                etcd: etcd.remove(name.as_str()).map(str::to_owned),
                 emulated: api.emulated.get(&name).copied(),
                 access: access.remove(&name).unwrap_or(Access::NotSelected),
                 name,
@@ -147,6 +153,7 @@ impl Observed {
             served: Version::parse(api.version),
             configured: api.configuration.version(),
             is_emulation_configured: configured_emulation(api.configuration).is_some(),
+            pinned_etcd: etcd_flags::pinned(api.configuration),
             proxy: proxy(api),
             nodes: nodes.collect(),
         }
@@ -231,6 +238,19 @@ pub(crate) fn apiservers(pods: &[Pod]) -> BTreeMap<String, Version> {
     nodes.filter_map(|(node, components)| Some((node, (*components.get(API_SERVER)?)?))).collect()
 }
 
+/// Returns the image of etcd on each node that runs it as a static pod.
+pub(crate) fn etcd_images(pods: &[Pod]) -> BTreeMap<&str, &str> {
+    let is_etcd = |pod: &&Pod| {
+        pod.is_mirror()
+            && pod.metadata.namespace == "kube-system"
+            && pod.metadata.name == format!("{ETCD}-{}", pod.spec.node_name)
+    };
+    let images = pods.iter().filter(is_etcd).filter_map(|pod| {
+        Some((pod.spec.node_name.as_str(), pod.spec.containers.first()?.image.as_str()))
+    });
+    images.collect()
+}
+
 /// Returns the version of the newest kube-proxy: a node that is down keeps an old pod forever.
 fn proxy(api: &ApiView<'_>) -> Option<Version> {
     if !api.configuration.has_proxy() {
@@ -278,6 +298,7 @@ pub(super) mod testing {
                 kubelet: None,
                 runtime: "containerd://1.7.27".to_owned(),
                 components: components.map(|name| ((*name).to_owned(), Some(version))).collect(),
+                etcd: None,
                 emulated: None,
                 access: Access::Reached(Host::default()),
             };
@@ -288,6 +309,7 @@ pub(super) mod testing {
             served: Some(version),
             configured: Some(version),
             is_emulation_configured: false,
+            pinned_etcd: None,
             proxy: Some(version),
             nodes: nodes.collect(),
         }

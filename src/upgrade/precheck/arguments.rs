@@ -90,6 +90,9 @@ pub(crate) struct Precheck {
     /// The upgrade runs the module `network_plugin`, whose stops the plan shows. Default: false.
     #[serde(default)]
     pub(super) stops: Flag,
+    /// The upgrade gives etcd the patch version that 3.7 needs, as `upgrade-cp.yml` does. Default: false.
+    #[serde(default)]
+    pub(super) patches_etcd: Flag,
     /// The upgrade has no prompt, as in `network_plugin`. Default: false.
     #[serde(default)]
     pub(super) unattended: Flag,
@@ -294,6 +297,7 @@ impl Precheck {
             kubelet_steps: self.kubelet_steps,
             stops: self.stops.0.then(|| Tolerance::new(self.unattended.0)),
             is_repeated: self.stops.0 && self.repeated.0,
+            patches_etcd: self.patches_etcd.0,
             repository: self.repository.0.clone(),
             drain: self.planning.settings(&self.drain, self.force.0, self.delete_emptydir_data.0),
             drained: None,

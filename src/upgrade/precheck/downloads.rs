@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::etcd_patch::EtcdPatch;
 use super::images::CONTROL_PLANE;
 use super::input::World;
 use super::route::Leg;
@@ -47,6 +48,8 @@ pub(crate) enum TagSource {
     Configuration,
     /// The new kubeadm, which a plan does not download.
     Kubeadm,
+    /// The patch version that etcd needs before its next minor version.
+    Etcd,
 }
 
 partial::structs! {
@@ -84,12 +87,28 @@ pub(super) fn from_world(
     // The first drain replaces containerd.
     let mut containerd = replaces_containerd
         .then(|| Package { name: "containerd".to_owned(), version: world.plan.containerd.clone() });
+    let mut etcd = EtcdPatch::planned(world);
     let downloads = versions.into_iter().map(|(version, drains)| {
         let mut packages = packages(world, &version, drains);
         packages.extend(containerd.take_if(|_| drains));
-        Downloads { packages, images: images(&cluster.configuration, &version), version }
+        let mut images = images(&cluster.configuration, &version);
+        let needs_patch =
+            |patch: &mut EtcdPatch| version.split('.').nth(1) == Some(&patch.before.to_string());
+        images.extend(etcd.take_if(needs_patch).map(|patch| Image::from_patch(&patch.image)));
+        Downloads { version, packages, images }
     });
     downloads.collect()
+}
+
+impl Image {
+    fn from_patch(image: &str) -> Self {
+        let image = kup_node::image::Image::new(image);
+        Self {
+            name: image.name.to_owned(),
+            tag: image.tag.map(str::to_owned),
+            tag_from: TagSource::Etcd,
+        }
+    }
 }
 
 impl Downloads {

@@ -7,10 +7,9 @@ use crate::upgrade::plan::containerd;
 use kup_host::module_utils::Failure;
 use kup_host::version::Version;
 use kup_node::etcd_status::{Etcd, Member};
-use kup_node::image::Image;
 use kup_node::precheck_host::Facts;
 use kup_node::releases::containerd::BREAKS_CTR;
-use kup_node::releases::etcd::{OLDEST_EXTERNAL, V3_6, V3_7};
+use kup_node::releases::etcd::{OLDEST_EXTERNAL, V3_6, image_like};
 
 /// Limits of the 99 % quantile in seconds: <https://etcd.io/docs/latest/faq>
 const MAX_LOG_LATENCY: f64 = 0.010;
@@ -261,51 +260,21 @@ fn members(world: &World, etcd: &Etcd) -> Vec<Finding> {
     found
 }
 
-/// Checks whether the cluster survives the upgrades of etcd to 3.6 and 3.7.
+/// Checks whether the cluster survives the upgrade of etcd to 3.6.
 fn version_gate(world: &World, etcd: &Etcd) -> Vec<Finding> {
     let version = |member: &Member| Version::parse(&member.version);
     let Some(oldest) = etcd.members.iter().filter_map(version).min() else {
         return Vec::new();
     };
-    let mut found = Vec::new();
-    if world.target.minor >= V3_7.kubernetes && oldest < V3_7.safe_from {
-        found.push(gate_of_3_7(world, etcd, oldest));
+    match world.target.minor >= V3_6.kubernetes && oldest < V3_6.safe_from {
+        true => gate_of_3_6(world, etcd, oldest),
+        false => Vec::new(),
     }
-    if world.target.minor >= V3_6.kubernetes && oldest < V3_6.safe_from {
-        found.extend(gate_of_3_6(world, etcd, oldest));
-    }
-    found
 }
 
-/// Reports members that are too old for a rolling upgrade to etcd 3.7. While they still run 3.5, the upgrades before
-/// install 3.6 first.
-fn gate_of_3_7(world: &World, etcd: &Etcd, oldest: Version) -> Finding {
-    let safe = V3_7.safe_from;
-    let is_next = (oldest.major, oldest.minor) == (safe.major, safe.minor);
-    let versions =
-        etcd.members.iter().filter_map(|m| Some((display_name(m), Version::parse(&m.version)?)));
-    let old = versions.filter(|(_, version)| *version < safe);
-    let evidence = format!(
-        "v{} includes etcd 3.7, for which every member needs {safe} or later first; older are {}",
-        world.target,
-        few(old.map(|(name, version)| format!("{name} ({version})")))
-    );
-    let when = if is_next { "" } else { "once the cluster has reached v1.36, " };
-    Finding::warning(Id::EtcdVersionGate, "etcd", evidence)
-        .error_if(is_next)
-        .fix(format!("{when}run {}, then upgrade", etcd_upgrade(world, safe)))
-}
-
-/// Returns the command that upgrades only etcd, with an image from the repository of the one that runs.
-fn etcd_upgrade(world: &World, version: Version) -> String {
-    let running = world.facts().find_map(|(_, facts)| facts.etcd_image.as_deref());
-    let running = Image::new(running.unwrap_or("registry.k8s.io/etcd"));
-    // The etcd project tags its images like its releases, and Kubernetes adds a revision.
-    let tag = match running.tag.is_some_and(|tag| tag.starts_with('v')) {
-        true => format!("v{version}"),
-        false => format!("{version}-0"),
-    };
-    world.plan.command(&format!("upgrade-etcd.yml -e etcd_image={}", running.with_tag(&tag)))
+/// Returns the command that upgrades only etcd.
+pub(super) fn upgrade_command(world: &World, image: &str) -> String {
+    world.plan.command(&format!("upgrade-etcd.yml -e etcd_image={image}"))
 }
 
 /// Checks the lists of members that etcd 3.6 uses.
@@ -325,10 +294,10 @@ fn gate_of_3_6(world: &World, etcd: &Etcd, oldest: Version) -> Vec<Finding> {
             })
             .collect();
     }
-    let fix = format!(
-        "run {}, which corrects the list, then upgrade",
-        etcd_upgrade(world, V3_6.safe_from)
-    );
+    let running = world.facts().find_map(|(_, facts)| facts.etcd_image.as_deref());
+    let image = image_like(running.unwrap_or("registry.k8s.io/etcd"), V3_6.safe_from);
+    let fix =
+        format!("run {}, which corrects the list, then upgrade", upgrade_command(world, &image));
     let hosts = world.facts().filter_map(|(host, facts)| Some((host, facts.etcd.as_ref()?)));
     let findings = hosts.filter(|(_, etcd)| etcd.error.is_none()).filter_map(|(host, own)| {
         let finding = match &own.stale_members {
@@ -469,31 +438,6 @@ mod tests {
     }
 
     #[test]
-    fn etcd_3_7_requires_a_late_patch_of_3_6_on_every_member() {
-        let found = |target: &str, versions: [&str; 3]| {
-            let names = ["a", "b", "c"].into_iter().zip(versions);
-            let members = names.map(|(name, version)| member(name, true, version)).collect();
-            let etcd = Etcd {
-                members,
-                stale_members: Some(Vec::new()),
-                quota: 2 << 30,
-                ..Etcd::default()
-            };
-            let facts = || Facts { etcd: Some(etcd.clone()), ..Facts::default() };
-            check(&world_with(target, vec![("a", facts()), ("b", facts()), ("c", facts())]))
-        };
-        assert_eq!(found("1.37.3", ["3.6.11", "3.6.12", "3.6.11"]), []);
-        assert_eq!(found("1.36.3", ["3.6.8"; 3]), []);
-        let one = found("1.37.3", ["3.6.11", "3.6.8", "3.6.11"]);
-        assert!(ids(&one) == [Id::EtcdVersionGate] && one[0].stops());
-        assert!(one[0].evidence.ends_with("older are b (3.6.8)"), "{}", one[0].evidence);
-        assert!(one[0].fix.contains("registry.k8s.io/etcd:3.6.11-0"));
-        // The upgrades to 1.34, 1.35 and 1.36 come first.
-        let later = found("1.37.3", ["3.5.26"; 3]);
-        assert!(ids(&later) == [Id::EtcdVersionGate] && !later[0].stops());
-    }
-
-    #[test]
     fn missing_restore_program_names_a_broken_ctr() {
         let evidence = |containerd: &str| {
             let mut world = world_with("1.37.4", Vec::new());
@@ -611,24 +555,6 @@ mod tests {
         assert!(fix(false, &three).contains("etcd replace-member cp1"));
         for hosts in [&["cp1"][..], &["cp1", "cp2", "cp3"]] {
             assert_eq!(fix(false, hosts), "read the log of its pod in /var/log/pods");
-        }
-    }
-
-    #[test]
-    fn advised_image_is_from_the_repository_of_the_running_one() {
-        for (running, advised) in [
-            (
-                "mirror.example:5000/k8s/etcd:3.6.8-0@sha256:ab",
-                "mirror.example:5000/k8s/etcd:3.6.11-0",
-            ),
-            ("mirror.example/etcd:v3.6.8", "mirror.example/etcd:v3.6.11"),
-        ] {
-            let facts = Facts { etcd_image: Some(running.to_owned()), ..Facts::default() };
-            let advice = etcd_upgrade(&world_with("1.37.3", vec![("a", facts)]), V3_7.safe_from);
-            assert!(
-                advice.split(' ').any(|word| word == format!("etcd_image={advised}")),
-                "{advice}"
-            );
         }
     }
 }

@@ -978,15 +978,16 @@ etcd-disk-slow:
 
 etcd-version-gate:
   severity: >-
-    error; warning if the member list of a single-member etcd is unreadable, or while another upgrade comes first
+    error; info if the upgrade installs the patch version itself; warning if etcd is pinned, if the member list of a
+    single-member etcd is unreadable, or while another upgrade comes first
   loss: none
   seen: >-
     The target is 1.34 or later, which brings etcd 3.6, and members are older than 3.5, or are older than 3.5.26 and
     still have removed members or former learners in the list that 3.6 uses. Or the target is 1.37 or later, which
-    brings etcd 3.7, and members are older than 3.6.11.
+    brings etcd 3.7, and members are older than 3.6.11, or `etcd.local.imageTag` keeps them at 3.6.
   why: A rolling upgrade of etcd is not safe from these versions. With etcd 3.6, the outdated members would return.
   fix: >-
-    Upgrade etcd first with `upgrade-etcd.yml`, as the finding shows; see
+    After an error, upgrade etcd first with `upgrade-etcd.yml`, as the finding shows; see
     [etcd 3.6 and 3.7](precheck.md#etcd-36-and-37). If members are older than 3.5, upgrade Kubernetes one minor version
     at a time.
 

@@ -1,5 +1,6 @@
 //! Images of the target version that are missing on the hosts or cannot be pulled.
 
+use super::etcd_patch::EtcdPatch;
 use super::finding::{Finding, Id, Severity, few};
 use super::input::{Cluster, PROXY, World};
 use kup_node::image_pull;
@@ -43,7 +44,7 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
 }
 
 /// Returns the images of the target version that a host needs and does not have. Only the images of
-/// Kubernetes itself are known here; those of etcd, CoreDNS and pause are known only to kubeadm of
+/// Kubernetes itself and of etcd's patch are known here; those of etcd, CoreDNS and pause are known only to kubeadm of
 /// the target version.
 pub(crate) fn missing(world: &World, host: &str, facts: &Facts) -> Vec<String> {
     let cluster = world.cluster.as_ref().ok();
@@ -57,6 +58,8 @@ pub(crate) fn missing(world: &World, host: &str, facts: &Facts) -> Vec<String> {
         false => &[],
     };
     let wanted = names.iter().map(|name| format!("{repository}/{name}:v{}", world.target));
+    let etcd = world.plan.is_control_plane(host).then(|| EtcdPatch::planned(world)).flatten();
+    let wanted = wanted.chain(etcd.filter(|patch| patch.is_due_on(host)).map(|patch| patch.image));
     wanted.filter(|image| !images.contains(image)).collect()
 }
 

@@ -79,6 +79,8 @@ pub(crate) struct Plan {
     pub stops: Option<Tolerance>,
     /// The target is such a later version.
     pub is_repeated: bool,
+    /// The playbooks give etcd the patch version that 3.7 needs.
+    pub patches_etcd: bool,
     /// The value of `kube_repository`.
     pub repository: String,
     pub drain: DrainSettings,

@@ -20,6 +20,7 @@ mod drains;
 mod edits;
 mod emulation;
 mod etcd;
+mod etcd_patch;
 mod etcd_path;
 mod failing;
 mod finding;
@@ -127,6 +128,7 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
                 removed_settings::check,
                 version_changes::check,
                 object_changes::check,
+                etcd_patch::check,
                 addons::check,
             ];
             let found = checks.into_iter().flat_map(|check| check(world, cluster));

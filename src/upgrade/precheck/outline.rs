@@ -103,6 +103,7 @@ impl Report {
         let given = self.changes.iter().chain(&self.updates).chain(&self.conditions).cloned();
         let given = route::lines(&self.route)
             .into_iter()
+            .chain(self.etcd_patch.clone())
             .chain(steps::slow_budget(&self.steps))
             .chain(given);
         given.chain(self.host_ports()).chain(addons).chain(left).chain(self.no_rollback()).collect()

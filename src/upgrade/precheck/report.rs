@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::downloads::{self, Downloads};
 use super::drains::outages::{self, Forecast};
 use super::drains::steps::{self, Step};
+use super::etcd_patch::EtcdPatch;
 use super::etcd_path::{self, EtcdPath};
 use super::finding::{Finding, Id, Severity};
 use super::ignore::Ignore;
@@ -64,6 +65,9 @@ pub(crate) struct Report {
     #[serde(default)]
     #[schemars(with = "serde_json::Map<String, serde_json::Value>")]
     pub etcd: EtcdPath,
+    /// Sentence about the patch version that etcd gets before its next minor version.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub etcd_patch: Option<String>,
     /// True if the steps are those of a later version: for this one, no node is drained.
     #[serde(default)]
     pub is_later: bool,
@@ -118,6 +122,7 @@ impl Report {
         Self {
             downloads: downloads::from_world(world, &route, needs_package),
             etcd: etcd_path::from_world(world),
+            etcd_patch: EtcdPatch::planned(world).map(|patch| patch.line(world)),
             changes: changes::lines(&world.plan.changes, &containerd),
             containerd,
             route,
@@ -166,6 +171,7 @@ impl Report {
             route: Vec::new(),
             downloads: Vec::new(),
             etcd: EtcdPath::Unknown,
+            etcd_patch: None,
             is_later: false,
             partial: false,
             not_checked: Vec::new(),

@@ -13,6 +13,9 @@ use super::nodes;
 use super::packages::Packages;
 use kup_host::version::Version;
 use kup_node::host_state::{Now, Record};
+use kup_node::image::Image;
+use kup_node::layout::ETCD;
+use kup_node::releases::etcd::{V3_7, needs_patch};
 
 /// Changes that restore the previous state of a host.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -151,15 +154,34 @@ impl HostPlan {
             changed.map(pair).collect::<BTreeMap<_, _>>()
         };
         let changes = differ(&now.packages, &with_kubelet.packages);
+        let mut pods = differ(&now.components, &with_pods.components);
+        // The patch before etcd 3.7 stays: an earlier one must not run next to a member that still has 3.7.
+        pods.retain(|name, (is, was)| {
+            name != ETCD
+                || Version::parse(is) != Some(V3_7.safe_from)
+                || !Version::parse(was).is_some_and(needs_patch)
+        });
         Self {
             restores: true,
             kubelet: changes.contains_key("kubelet") || now.kubelet != with_kubelet.kubelet,
             packages: with_kubelet.packages.clone(),
             package_groups: Packages::group(&with_kubelet.packages),
-            pods: differ(&now.components, &with_pods.components),
+            pods,
             components: with_pods.components.clone(),
             changes,
             ..Self::default()
+        }
+    }
+
+    /// Takes etcd's version from the images that the host would restore. It is later than the saved one if the upgrade has
+    /// patched etcd after the backup.
+    pub(super) fn follow_images(&mut self, restored: &[String]) {
+        let mut images = restored.iter().map(|image| Image::new(image));
+        let tag = images
+            .find(|image| image.name.rsplit('/').next() == Some(ETCD))
+            .and_then(|image| image.tag);
+        if let Some(((_, was), tag)) = self.pods.get_mut(ETCD).zip(tag) {
+            tag.clone_into(was);
         }
     }
 

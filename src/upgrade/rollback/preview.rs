@@ -59,6 +59,7 @@ pub(super) async fn add(
         // Otherwise the files are those with which the previous version has run.
         let is_new = back.joined || !preview.kept.is_empty() || !preview.conflicts.is_empty();
         back.tried.extend(is_new.then_some(arguments));
+        back.follow_images(&preview.restored_images);
         back.images.extend(preview.restored_images);
         if !preview.recorded
             && !back.joined
@@ -79,6 +80,7 @@ pub(super) async fn add(
         }
     }
     plan.kept_lines = describe_kept(&kept);
+    plan.steps = super::steps::list(world, plan);
     if !unknown.is_empty() {
         plan.notes.push(format!(
             "the files from after the upgrade are unknown on {}: manifests and the kubelet's configuration are restored as \

@@ -218,6 +218,31 @@ mod tests {
     }
 
     #[test]
+    fn patch_before_etcd_3_7_is_not_rolled_back() {
+        let is_rolled_back = |was: &str| {
+            let mut own = upgraded("3.6.11-0");
+            own.saved[0].host.components.insert("etcd".to_owned(), was.to_owned());
+            let plan = Plan::from_world(&world(&[("cp1", own)])).expect("a plan");
+            plan.hosts["cp1"].pods.contains_key("etcd")
+        };
+
+        assert!(!is_rolled_back("3.6.8-0") && is_rolled_back("3.5.26-0"));
+    }
+
+    #[test]
+    fn steps_have_the_etcd_that_is_restored() {
+        let world = world(&[("cp1", upgraded("3.5.1-0"))]);
+        let mut plan = Plan::from_world(&world).expect("a plan");
+
+        plan.hosts
+            .get_mut("cp1")
+            .expect("a host")
+            .follow_images(&["mirror/etcd:3.4.99-0".to_owned()]);
+
+        assert_eq!(plan.hosts["cp1"].pods["etcd"], ("3.5.1-0".to_owned(), "3.4.99-0".to_owned()));
+    }
+
+    #[test]
     fn restore_steps_name_time_of_data_loss() {
         let plan = Plan::from_world(&world(&[("cp1", upgraded("3.5.1-0"))])).expect("a plan");
         assert!(

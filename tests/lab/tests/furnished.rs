@@ -156,9 +156,7 @@ fn last_version_is_checked_before_the_first_step() {
     let refused = upgrade.arg("--yes").code(2).run();
     assert_has(&refused, &["target-repository-missing", "Nothing was changed"]);
 
-    // That version can also need a newer etcd first, as 1.37 does.
-    let plan =
-        upgrade.args("--ignore target-repository-missing --ignore etcd-version-gate").code(2).run();
+    let plan = upgrade.args("--ignore target-repository-missing").code(2).run();
     assert_has(&plan, &["Step Node Role", "not confirmed"]);
     lab.release();
 }

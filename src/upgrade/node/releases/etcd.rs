@@ -3,6 +3,7 @@
 //! Sources: `cmd/kubeadm/app/constants/constants.go` of Kubernetes; CHANGELOG-3.6.md and CHANGELOG-3.7.md of etcd;
 //! <https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/>
 
+use crate::image::Image;
 use kup_host::version::Version;
 
 /// First minor version of Kubernetes with etcd 3.5, which is older than those in [`RELEASES`].
@@ -57,6 +58,22 @@ pub const RELEASES: [&Release; 2] = [&V3_6, &V3_7];
 /// Returns whether kubeadm installs etcd 3.7 or later, for a version of Kubernetes and the tag that the configuration pins.
 pub fn installs_3_7(kubernetes: Version, pinned: Option<Version>) -> bool {
     pinned.map_or(kubernetes.minor >= V3_7.kubernetes, |etcd| etcd.minor >= V3_7.minor)
+}
+
+/// Returns the image of another version from the repository of a running one.
+pub fn image_like(running: &str, version: Version) -> String {
+    let running = Image::new(running);
+    // The etcd project tags its images like its releases, and Kubernetes adds a revision.
+    let tag = match running.tag.is_some_and(|tag| tag.starts_with('v')) {
+        true => format!("v{version}"),
+        false => format!("{version}-0"),
+    };
+    running.with_tag(&tag)
+}
+
+/// Returns whether a member has a patch version of 3.6 from which the step to 3.7 is not safe.
+pub fn needs_patch(member: Version) -> bool {
+    member.minor == V3_7.safe_from.minor && member < V3_7.safe_from
 }
 
 /// Returns whether an upgrade leads to the first version that crashes on data of the v2 API.

@@ -56,7 +56,7 @@ impl Objects {
         let path = Kind::POD.object(&format!("kube-system/{component}-{node}"));
         self.send(
             Method::PATCH,
-            &format!("{path}?fieldManager=kubelet"),
+            &format!("{path}?fieldManager=kubelet&force=true"),
             "application/apply-patch+yaml",
             &pod,
         );
