@@ -54,11 +54,8 @@
   tasks:
     - when: inventory_hostname in kup.plan.etcd
       block:
-        - name: Pull the image of etcd
-          image_pull: {images: ["{{ kup.plan.etcd[inventory_hostname] }}"], fail: always}
-
-        - name: Check that the node of this member can start pods
-          pod_start: {hosts: ["{{ inventory_hostname }}"]}
+        - name: Check that the node can start the new etcd
+          pod_start: {hosts: ["{{ inventory_hostname }}"], etcd_image: "{{ kup.plan.etcd[inventory_hostname] }}"}
 
         - name: Check that etcd can start again
           next_start: {programs: [etcd]}

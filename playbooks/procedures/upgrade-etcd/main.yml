@@ -57,7 +57,7 @@
         - name: Pull the image
           image_pull:
             images: ["{{ etcd_image }}"]
-            fail: always
+            fail: if_certain
 
         - name: Note whether the member returns to an earlier image
           set_fact: {kup_etcd_returns: "{{ kup_is_earlier }}"}
@@ -125,7 +125,7 @@
           vars: {kup_question: "The upgrade of etcd will start, as shown above."}
 
         - name: Check that their nodes can start pods
-          pod_start: {hosts: "{{ kup_outdated }}"}
+          pod_start: {hosts: "{{ kup_outdated }}", etcd_image: "{{ etcd_image }}"}
           when: etcd_image | length > 0
 
         - import_tasks: ../../tasks/baseline.yml

@@ -28,6 +28,8 @@ pub(crate) struct PodStart {
     /// Also start a copy of CoreDNS and of kube-proxy, if their ConfigMaps have changed since their last start. Default: false.
     #[serde(default)]
     addons: Flag,
+    /// Image of etcd that the nodes pull, if necessary through a test pod. Default: none.
+    etcd_image: Option<String>,
     /// Without it, only the sandbox image is checked. Default: true.
     #[serde(default = "Flag::yes")]
     test_pod: Flag,
@@ -61,6 +63,11 @@ impl Action for PodStart {
         }
         if !obstacles.is_empty() {
             return Err(start::refusal(&obstacles));
+        }
+
+        for (node, image) in nodes.iter().filter_map(|node| Some((node, self.etcd_image.as_ref()?)))
+        {
+            Box::pin(start::pull_etcd(context, &api, node, image)).await?;
         }
 
         for name in

@@ -7,7 +7,7 @@ use crate::actions::{Context, Error, hinted};
 use crate::kubernetes::node_test::Verdict;
 use crate::kubernetes::{Api, Node};
 use kup_host::module_utils::glob;
-use kup_node::image_pull::ImagePull;
+use kup_node::image_pull::{FIX, ImagePull};
 use kup_node::node_probe::{NodeProbe, PauseImage};
 
 /// Id of the finding.
@@ -83,4 +83,30 @@ pub(crate) async fn obstacle(
         }
         Some(Verdict::Works | Verdict::NotChecked(_) | Verdict::Absent(_)) | None => None,
     })
+}
+
+/// Gives a node an image of etcd, so that its member is not down during the download. The kubelet can have credentials that the
+/// host's programs lack.
+pub(crate) async fn pull_etcd(
+    context: &Context,
+    api: &Api,
+    node: &Node,
+    image: &str,
+) -> Result<(), Error> {
+    let name = node.name();
+    let pull = || context.call(name, ImagePull::call(vec![image.to_owned()]));
+
+    let mut pulled = pull().await?;
+    if pulled.kubelet_may_pull && !pulled.refused.is_empty() {
+        context.progress(format!("waiting for the kubelet of node {name} to pull {image}"));
+        Tester::new(context, api, name).pull_etcd(node, image).await?;
+        pulled = pull().await?;
+    }
+
+    match pulled.refused.get(image) {
+        None => Ok(()),
+        Some(reason) => Err(Error::Failed(
+            hinted!("cannot pull {image} on node {name}: {reason}"; hint: "{FIX}"),
+        )),
+    }
 }

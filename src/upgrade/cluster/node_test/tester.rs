@@ -24,6 +24,7 @@ use crate::upgrade::cluster::Clusters;
 use crate::upgrade::cluster::{self, ClusterContext, hosts};
 use kup_host::module_utils::{Call, glob};
 use kup_node::kubelet_status::KubeletStatus;
+use kup_node::layout::ETCD;
 use kup_node::node_probe::{Kernel, NodeProbe};
 
 /// Time for the pod of a measurement to start.
@@ -126,6 +127,11 @@ impl Tester {
         })
         .await?;
         Ok(network.verdicts.0.remove(&Check::Pod))
+    }
+
+    /// Lets the kubelet pull an image of etcd.
+    pub(crate) async fn pull_etcd(&self, node: &Node, image: &str) -> Result<(), ApiError> {
+        self.with_cleanup(pod::pull(&self.api, node, image, ETCD, rand::random())).await
     }
 
     /// Starts a copy of an add-on's pod on the node, and returns its last line if it fails.

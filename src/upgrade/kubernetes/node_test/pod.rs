@@ -1,5 +1,7 @@
 //! The test pod: `pause`, in a form that the Pod Security level `restricted` admits.
 
+use std::time::Duration;
+
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
@@ -8,11 +10,14 @@ use crate::objects::FullMeta;
 use crate::objects::event::Event;
 use crate::objects::network_policy::NetworkPolicy;
 use crate::pod::PodDetail;
+use crate::poll::{Check, Poll};
 use crate::{Api, ApiError, CollectionPath, Node, Query};
 pub use kup_node::test_pod::LABEL;
 use kup_node::test_pod::{self, pause};
 
 const NAME: &str = "kup-play-test";
+/// Time for a kubelet to pull an image.
+const PULL: Duration = Duration::from_secs(300);
 static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
 
 /// A test pod that has been created.
@@ -160,6 +165,30 @@ impl TestPod {
 
 fn manifest(name: &str, node: &Node, spec: Json) -> Json {
     test_pod::manifest(name, node.name(), &node.metadata.uid, spec)
+}
+
+/// Lets the kubelet of a node pull an image, through a pod that only prints the version of a program in it.
+pub async fn pull(
+    api: &Api,
+    node: &Node,
+    image: &str,
+    program: &str,
+    suffix: u32,
+) -> Result<(), ApiError> {
+    let mut spec = pause(image);
+    if let Some(Json::Object(container)) = spec.pointer_mut("/containers/0") {
+        container.insert("command".to_owned(), json!([program, "--version"]));
+    }
+    let Ok(pod) = TestPod::create_with(api, node, spec, suffix).await? else { return Ok(()) };
+
+    let has_ended = || async {
+        Ok::<_, ApiError>(match pod.state(api).await? {
+            PodState::Running | PodState::Rejected(_) | PodState::Ended(_) => Check::Done(()),
+            PodState::WithoutNetwork | PodState::Starting | PodState::Unseen => Check::Waiting(()),
+        })
+    };
+    Poll::new(PULL, Duration::from_secs(1)).until(has_ended, |()| {}).await?;
+    pod.delete(api).await
 }
 
 /// Deletes the test pods of a node, or of all nodes, that interrupted tests have left.
