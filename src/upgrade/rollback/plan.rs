@@ -158,7 +158,11 @@ impl Plan {
         plan.phases = Phases::new(world, &plan, version);
         // An API server that keeps its version would be too far ahead.
         if plan.phases.records {
-            plan.then = versions_between(world, version, kubelet);
+            plan.then = versions_between(
+                world,
+                version,
+                world.wanted.map_or(kubelet, |wanted| wanted.max(kubelet)),
+            );
         }
         if let Some(backup) = backup {
             plan.backup = Some(backup.directory.clone());

@@ -165,6 +165,14 @@ mod tests {
         assert_eq!(plane.packages["kubeadm"], "1.33.4-1.1");
         assert!(worker.kubelet && worker.kubelet_state == "/states/1.33.4");
 
+        world.wanted = Version::parse("1.35.6");
+        assert_eq!(
+            plan(&world).then,
+            [""; 0],
+            "the rollback ends at the version that was asked for"
+        );
+        world.wanted = None;
+
         // After the first step.
         for host in world.hosts.values_mut().flatten() {
             let apiserver = host.now.components.get("kube-apiserver").map(|_| "v1.35.6".to_owned());
