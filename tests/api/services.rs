@@ -67,6 +67,33 @@ fn last_pod_of_a_service_is_evicted_when_another_is_ready() {
 }
 
 #[test]
+fn replacement_waits_for_a_node_whose_agent_is_starting() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("single").with_service());
+    let history = cluster.history(Kind::POD);
+    let taint = |taints: Json| cluster.patch(Kind::NODE, "w2", json!({"spec": {"taints": taints}}));
+    let user = cluster.user().with_hooks();
+    let planned = Breakpoint::new(&user);
+
+    let mut run = user
+        .hook("before_node", &planned.task())
+        .maintenance("- ping:")
+        .args("-l w1")
+        .using_hooks()
+        .start();
+    planned.wait(&mut run);
+    taint(json!([{"key": "node.cilium.io/agent-not-ready", "effect": "NoSchedule"}]));
+    planned.release();
+    run.wait_until("the replacement", || cluster.pods("single").len() == 2);
+    // Longer than a drain waits for a pod that finds no node.
+    std::thread::sleep(std::time::Duration::from_secs(6));
+    taint(json!([]));
+
+    let output = run.exits_with(0);
+    assert_eq!(history.fewest_available(["single"]), [1], "{output}");
+}
+
+#[test]
 fn outage_is_predicted_and_reported_when_no_other_node_fits() {
     let cluster = Cluster::start();
     cluster.deploy(App::new("pinned").with_service().pinned_to("w1"));

@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
+use crate::api::unless_hidden;
 use crate::objects::Condition;
 use crate::pod::detail::{ContainerStatus, Period, PodDetail};
-use crate::{Api, ApiError, Pod, Query};
+use crate::{Api, ApiError, Node, Pod, Query, node};
 
 const CRASH_LOOP: &str = "CrashLoopBackOff";
 /// Reasons of waiting containers that do not pass by themselves, nor with the eviction of another pod.
@@ -22,6 +23,8 @@ const FAILURES: [&str; 8] = [
 ];
 /// Seconds by which the cluster's clock may be behind this machine's.
 const SKEW: u64 = 60;
+/// Seconds for which a pod waits for the agent of a node.
+const AGENT_START: u64 = 120;
 
 /// State of the other pods, from the worst to the best.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -55,6 +58,12 @@ pub(super) struct Wait {
 impl PodDetail {
     fn is_available(&self) -> bool {
         self.is_ready() && !self.metadata.is_ending()
+    }
+
+    fn is_new_and_barred(&self) -> bool {
+        let scheduled = self.condition("PodScheduled");
+        scheduled.is_some_and(|scheduled| scheduled.message.contains("taint"))
+            && age(self.metadata.creation_timestamp) < AGENT_START
     }
 
     /// Returns its state next to a pod of the controller with this UID.
@@ -186,6 +195,23 @@ pub(super) async fn look_at_all(
         .unwrap_or(Peers::None))
 }
 
+/// Lists the pods. While a node is about to take pods again, a new one that the scheduler has refused counts as starting.
 async fn list(api: &Api, pod: &Pod, query: &Query) -> Result<Vec<PodDetail>, ApiError> {
-    api.all(Some(&pod.metadata.namespace), query).await
+    let mut all: Vec<PodDetail> = api.all(Some(&pod.metadata.namespace), query).await?;
+    if all.iter().any(PodDetail::is_new_and_barred)
+        && unless_hidden(node::all(api).await)?.iter().any(is_returning)
+    {
+        for peer in all.iter_mut().filter(|peer| peer.is_new_and_barred()) {
+            peer.status.conditions.clear();
+        }
+    }
+    Ok(all)
+}
+
+/// Returns whether a node has a taint that ends with the start of an agent. Cilium sets one some seconds after a restart of the
+/// kubelet, so the test of the node can miss it.
+fn is_returning(node: &Node) -> bool {
+    node.is_ready()
+        && !node.is_cordoned()
+        && node.spec.taints.iter().any(|taint| taint.key.ends_with("/agent-not-ready"))
 }
