@@ -2,6 +2,7 @@
 # Container images as docker-archive files with one layer; the lab has no registry.
 
 APP_IMAGE=docker.io/library/app:1
+ETCD_PATCH=registry.k8s.io/etcd:3.6.11-0
 PROXY_TOOLS=(/usr/sbin/{iptables,ip6tables}{,-save,-restore} /usr/sbin/conntrack)
 
 archive_name() { printf '%s.tar' "$(tr -c 'a-zA-Z0-9.\n' - <<<"$1")"; }
@@ -59,8 +60,11 @@ image_of() {
     rm -rf "$tree"
 }
 
-# Prints the images that a version of Kubernetes uses.
-image_names() { "$(kubernetes_binaries "$1")/kubeadm" config images list --kubernetes-version "v$1" 2>/dev/null; }
+# Prints the images that a version of Kubernetes uses. For 1.37, they include the patch of etcd that it needs first.
+image_names() {
+    "$(kubernetes_binaries "$1")/kubeadm" config images list --kubernetes-version "v$1" 2>/dev/null || return
+    (($(minor "$1") != 37)) || echo "$ETCD_PATCH"
+}
 
 ensure_images() {
     local made version name

@@ -49,6 +49,7 @@ mod rpm;
 mod safety;
 mod shortcuts;
 mod step_to_1_34;
+mod step_to_1_37;
 mod systems;
 mod trial;
 mod tutorial;

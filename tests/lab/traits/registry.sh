@@ -10,7 +10,7 @@ before_init() {
     local host version image images='' registry plugin=io.containerd.grpc.v1.cri
     ! has_trait containerd-2 || plugin=io.containerd.cri.v1.images
     registry=$(host_address cp1):5000
-    for version in "${VERSIONS[@]:1}"; do images+=" $(image_names "$version" | grep "v$version$" | xargs)"; done
+    for version in "${VERSIONS[@]:1}"; do images+=" $(image_names "$version" | grep -e "v$version$" -e "$ETCD_PATCH" | xargs)"; done
     ensure_packages docker-registry
     host_ssh cp1 'install -m 755 /dev/stdin /usr/local/bin/registry' <"$(command -v docker-registry)"
     on cp1 <<HOST
