@@ -281,7 +281,7 @@ fn extended(own: &Addons) -> Addons {
         if !own.source.is_empty() {
             addon.source.clone_from(&own.source);
         }
-        // The day of the built-in rows says nothing about those of the user.
+        // The built-in date does not apply to rows that the user adds.
         addon.checked = own.checked.or(addon.checked.filter(|_| own.releases.is_empty()));
         addon.consecutive = own.consecutive.or(addon.consecutive);
         addon.network = own.network.or(addon.network);
