@@ -1,9 +1,10 @@
 # kup-play: kubeadm/packages.yml
 # All that kup-play does with the packages of Kubernetes. docs/guides/edit-playbooks.md shows a replacement. `kup_packages` has:
 #   step: fetch (while the node is in service), install (a later version) or restore (an earlier one)
-#   names: some of kubeadm, kubelet and kubectl
+#   names: some of kubeadm, kubelet and kubectl; kube_packages finds their packages, also under other names
 #   version: such as 1.34.9
 #   package_version: the package manager's name for an earlier version, such as 1.33.4-1.1; undefined in an upgrade
+#   package_names: the package that each program had in that version, if the backup has recorded it
 - when: kup_packages.package_version is undefined
   block:
     - name: Renew the key of the Kubernetes repository
@@ -35,6 +36,7 @@
       kube_repository:
         version: "{{ kup_packages.repository | default(kup_packages.version) }}"
         address: "{{ 'keep' if kube_repository == 'keep' else 'switch' }}"
+        package_names: "{{ kup_packages.package_names | default(omit) }}"
       register: kup_previous_repository
       failed_when: kup_previous_repository is failed and not kup_packages.is_cached | default(false)
       when: kup_packages.step == 'fetch' and not ansible_check_mode
@@ -42,6 +44,7 @@
     - name: "{{ kup_packages.step | capitalize }} {{ kup_packages.names | join(', ') }} {{ kup_packages.version }}"
       kube_packages:
         packages: "{{ kup_packages.names }}"
+        package_names: "{{ kup_packages.package_names | default(omit) }}"
         version: "{{ kup_packages.package_version }}"
         state: "{{ 'downloaded' if kup_packages.step == 'fetch' else 'installed' }}"
         allow_downgrade: true

@@ -66,6 +66,16 @@ argument_specs:
         description: >-
           Renew the key of the package repository if it expires within a month: only the key with the same fingerprint, from
           that repository or those of later versions.
+      kube_package_names:
+        type: dict
+        default: {}
+        description: >-
+          Names of the new packages, if they do not follow from the installed ones. Without it, each program comes from
+          the package that has installed it, with the new minor version in its name if that has one. It can differ between hosts.
+        options:
+          kubeadm: {type: str, placeholders: {minor: false}, description: "Package of kubeadm, such as `kubernetes{minor}-kubeadm`, where `{minor}` is `1.34` for example."}
+          kubelet: {type: str, placeholders: {minor: false}, description: Package of the kubelet.}
+          kubectl: {type: str, placeholders: {minor: false}, description: Package of kubectl.}
       kube_programs:
         type: dict
         default: {}

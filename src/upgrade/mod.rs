@@ -55,6 +55,7 @@ pub fn engine_settings() -> Settings {
         extension: Some(std::sync::Arc::new(cluster::Setup::default())),
         cluster_source: Some(&inventory::Nodes),
         declarations: Some(declarations::get),
+        host_settings: &[("kube_package_names", kup_host::module_utils::packages::names::VARIABLE)],
         ..Settings::default()
     }
 }

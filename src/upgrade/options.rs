@@ -38,7 +38,7 @@ const REPEATED: [(&str, &str); 17] = [
     ("-e", "/extra_vars"),
 ];
 /// Variables that tell how hosts are reached and where files are, and that are never secret.
-const VARIABLES: [&str; 14] = [
+const VARIABLES: [&str; 15] = [
     "ansible_port",
     "ansible_ssh_private_key_file",
     "ansible_user",
@@ -49,6 +49,7 @@ const VARIABLES: [&str; 14] = [
     "hooks_dir",
     "host_backup_dir",
     "kube_groups",
+    "kube_package_names",
     "kube_programs",
     "kube_repository",
     "rehearse_backup",

@@ -176,6 +176,7 @@ fn prepare(
     settings.extension = Some(Arc::new(setup(common, &settings.inventory)));
     let mut used = copies::settings_in(&play);
     used.extend(question.next.into_iter().flat_map(copies::built_in_settings));
+    used.extend(settings.host_settings.iter().map(|(setting, _)| *setting));
     settings.used_settings = Some(used);
     let file = CurrentFiles::from_file(Prepared::ad_hoc_path(Path::new(".")));
     settings.supervisor = Some(Arc::new(RunSupervisor::for_question(file)));

@@ -320,6 +320,8 @@ pub struct Remote {
     pub host: String,
     pub endpoint: Endpoint,
     pub become_: Option<Become>,
+    /// Environment variables of all modules on this host, whichever host the task is for.
+    pub environment: BTreeMap<String, String>,
     pub pool: Arc<Pool>,
 }
 
@@ -354,6 +356,7 @@ impl Remote {
         if let Some(user) = removed_user(&request) {
             self.pool.stop_agents(&self.endpoint, user).await;
         }
+        let request = self.with_environment(request);
         let reply = self.agent().await?.call_with_progress(request, files, progress).await;
         reply.map_err(|error| error.with_host(&self.host))
     }
@@ -366,8 +369,16 @@ impl Remote {
         for user in requests.iter().filter_map(|(request, _)| removed_user(request)) {
             self.pool.stop_agents(&self.endpoint, user).await;
         }
+        let requests =
+            requests.into_iter().map(|(request, files)| (self.with_environment(request), files));
+        let requests = requests.collect();
         let pending = self.agent().await?.call_in_order(requests).await;
         pending.map_err(|error| error.with_host(&self.host))
+    }
+
+    fn with_environment(&self, mut request: Request) -> Request {
+        request.environment.extend(self.environment.clone());
+        request
     }
 }
 

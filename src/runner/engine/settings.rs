@@ -33,6 +33,8 @@ pub struct Settings {
     pub overlay: Option<Overlay>,
     /// Environment variables of all tasks, below those of the keyword.
     pub environment: BTreeMap<String, String>,
+    /// Settings that all modules on a host get with that host's value: each with its environment variable, which has JSON.
+    pub host_settings: &'static [(&'static str, &'static str)],
     /// Settings of the built-in playbooks that the run uses: they have defaults, and their values are checked.
     /// None for other playbooks.
     pub used_settings: Option<UsedSettings>,

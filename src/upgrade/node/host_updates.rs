@@ -35,7 +35,8 @@ const PACKAGE_SIZE: u64 = 5 << 20;
 /// Packages of RPM distributions whose version is that of the kernel.
 const RPM_KERNELS: [&str; 4] = ["kernel", "kernel-core", "kernel-default", "kernel-uek"];
 
-/// Updates the packages of a host, or looks for updates. Held packages, kubeadm, kubelet and kubectl are left out.
+/// Updates the packages of a host, or looks for updates. Held packages and the packages of kubeadm, kubelet and kubectl are
+/// left out.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HostUpdates {
@@ -112,13 +113,16 @@ impl HostUpdates {
         Ok(names)
     }
 
-    fn left_out(&self) -> Vec<String> {
-        [&KUBERNETES.map(str::to_owned)[..], &self.exclude.0].concat()
+    fn left_out(&self, context: &Context) -> Result<Vec<String>, Failure> {
+        let kubernetes = packages::installed_names(context)?;
+        let usual = KUBERNETES.iter().map(|program| kubernetes[*program].clone());
+        Ok(usual.chain(self.exclude.0.clone()).collect())
     }
 
     fn download_size(&self, context: &Context, packages: usize) -> u64 {
         let manager = packages::of_host(context);
-        let exact = manager.and_then(|manager| manager.download_size(context, &self.left_out()));
+        let exact = manager
+            .and_then(|manager| manager.download_size(context, &self.left_out(context).ok()?));
         exact.unwrap_or(packages as u64 * PACKAGE_SIZE)
     }
 
@@ -127,7 +131,7 @@ impl HostUpdates {
         context: &Context,
         manager: &dyn PackageManager,
     ) -> Result<Option<Change>, Failure> {
-        let excluded = self.left_out();
+        let excluded = self.left_out(context)?;
         if self.state == State::Cleaned {
             return manager
                 .remove_unused(context, &[&excluded[..], &NEEDED.map(str::to_owned)].concat());

@@ -7,7 +7,7 @@ use super::kube_repository::KubeRepository;
 use super::kubelet::unit;
 use super::layout::KUBELET;
 use kup_host::module_utils::args::{Flag, HostPath, Number, Text, TextList};
-use kup_host::module_utils::packages::{self, KUBERNETES, Request, State};
+use kup_host::module_utils::packages::{self, KUBERNETES, Names, Request, State, names};
 use kup_host::module_utils::programs::{Settings, Source};
 use kup_host::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part, Repeat,
@@ -19,8 +19,12 @@ use kup_host::module_utils::{
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct KubePackages {
-    /// Names of the packages, such as `kubeadm`.
+    /// Names of the packages. `kubeadm`, `kubelet` and `kubectl` stand for the packages that have these programs on the
+    /// host, whatever they are called.
     packages: TextList,
+    /// The package of each of these programs at this version, as in the setting `kube_package_names`. Default: that
+    /// setting in the built-in playbooks, or else the installed name with the new minor version.
+    package_names: Option<Names>,
     /// Version to install: exact (`1.34.9-1.1`) or with a wildcard (`1.34.*`, which selects the newest match). An
     /// exact version that no repository has is installed from the package manager's cache.
     version: Option<Text>,
@@ -50,7 +54,7 @@ pub(super) struct KubePackages {
     /// `/var/lib/kup-play/backup`.
     folder: Option<HostPath>,
     /// Arguments of an earlier task with `kube_repository`. In check mode, that task has not switched the repository, so
-    /// the version is not looked for if it would. Default: none.
+    /// the version is also looked for in the one that it would configure. Default: none.
     repository: Option<KubeRepository>,
 }
 
@@ -67,13 +71,11 @@ impl Module for KubePackages {
     });
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
-        if context.check
-            && let Some(repository) = self.repository
-            && repository.run(context)?.changed
-        {
-            let msg = "the repository of the version is not configured yet";
-            return Ok(Outcome::changed(true).with("msg", msg));
+        if let Some(repository) = self.repository.filter(|_| context.check) {
+            repository.run(context)?;
         }
+        let context = &names::choose(context, self.package_names.as_ref());
+
         // Kubernetes can be on a host without packages, but not containerd for example.
         let is_kubernetes = |name: &String| KUBERNETES.contains(&name.as_str());
         let manager = match self.packages.0.iter().all(is_kubernetes) {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use kup_host::module_utils::args::{self, Text};
 use kup_host::module_utils::files::write;
 use kup_host::module_utils::packages::{
-    self, Address, Available, LOCK_TIMEOUT, PackageManager, Request, Source,
+    self, Address, Available, LOCK_TIMEOUT, Names, Package, PackageManager, Request, Source, names,
 };
 use kup_host::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Locking, Milestone, Module, Outcome, Part,
@@ -34,6 +34,8 @@ pub(super) struct KubeRepository {
     /// `keep` to change nothing and only check that it has the version. Default: `switch`.
     #[serde(default = "switch")]
     address: Text,
+    /// The packages of that version, as in `kube_packages`.
+    package_names: Option<Names>,
 }
 
 fn switch() -> Text {
@@ -42,7 +44,11 @@ fn switch() -> Text {
 
 impl KubeRepository {
     pub(super) fn new(version: &str, address: &str) -> Self {
-        Self { version: Text(version.to_owned()), address: Text(address.to_owned()) }
+        Self {
+            version: Text(version.to_owned()),
+            address: Text(address.to_owned()),
+            package_names: None,
+        }
     }
 }
 
@@ -60,6 +66,7 @@ impl Module for KubeRepository {
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let version = args::version(&self.version.0)?;
+        let context = &names::choose(context, self.package_names.as_ref());
         let manager =
             packages::owner_of_kubelet(context).filter(|manager| manager.has_repositories());
         let Some(manager) = manager else {
@@ -117,15 +124,20 @@ pub(super) fn request(
     };
 
     let offered = manager.available_from(context, &sources, request.names)?;
-    let fits = |version: &String| glob::matches(request.version.unwrap_or("*"), version);
-    if !request
-        .names
-        .iter()
-        .all(|name| offered.get(name).is_some_and(|versions| versions.iter().any(fits)))
-    {
-        return Err(failure);
+    let fits = |version: &&String| glob::matches(request.version.unwrap_or("*"), version);
+    let installed = manager.installed(context, request.names)?;
+    let mut packages = Vec::new();
+    for name in request.names {
+        let present = installed.get(name);
+        let mut versions = present.into_iter().chain(offered.get(name).into_iter().flatten());
+        let Some(version) = versions.find(fits) else { return Err(failure) };
+        let (name, version, installed) = (name.clone(), version.clone(), present.cloned());
+        packages.push(Package { name, version, installed, file: None });
     }
-    Ok(Outcome::changed(true).with("msg", "the repository of the version is not configured yet"))
+
+    let outcome =
+        Outcome::changed(true).with("msg", "the repository of the version is not configured yet");
+    Ok(request.diff(context, manager, &packages)?.into_iter().fold(outcome, Outcome::with_diff))
 }
 
 /// A file with repositories that has to change.
@@ -261,8 +273,10 @@ impl Host<'_> {
                 .unwrap_or("available versions: none".to_owned()),
             versions => format!("available versions: {}", versions.join(", ")),
         };
+        let name = self.manager.name_at(self.context, "kubeadm", &self.version.to_string());
         Failure::new(format!(
-            "the package repositories do not have kubeadm {}; {reason}",
+            "the package repositories do not have {} {}; {reason}",
+            name.as_deref().unwrap_or("kubeadm"),
             self.version
         ))
     }

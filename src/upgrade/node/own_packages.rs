@@ -91,7 +91,7 @@ impl Module for OwnPackages {
             outcome.milestones = Milestone::packages(&before, &installed);
         }
 
-        missing.retain(|name| Fetched.cached(name, &version).is_none());
+        missing.retain(|name| Fetched.cached(context, name, &version).is_none());
         Ok(outcome.with_output(&Found { directory, installed, missing }))
     }
 }

@@ -26,7 +26,7 @@ const OUTDATED_FILES: [&str; 2] =
     ["tasks/upgrade-control-plane-kubelet.yml", "kubeadm/start-pod.yml"];
 
 /// Settings that the program reads itself, in each run and in a rehearsal.
-const OF_RUN: [&str; 3] = ["kube_groups", "notifications", "required_groups"];
+const OF_RUN: [&str; 4] = ["kube_groups", "kube_package_names", "notifications", "required_groups"];
 const OF_REHEARSAL: [&str; 3] = ["rehearse_dir", "rehearse_hooks", "rehearse_notifications"];
 
 /// Parses the templates of the files.

@@ -7,7 +7,7 @@ use super::finding::{Finding, Id, few};
 use super::input::{Plan, World};
 use kup_host::module_utils::dpkg::{LOCK_TIMEOUT, is_about_key};
 use kup_host::module_utils::packages::{
-    self, Expiry, Former, KUBERNETES as NAMES, Manual, PackageManager,
+    self, Expiry, Former, KUBERNETES as NAMES, Manual, Names, PackageManager,
 };
 use kup_host::version::Version;
 use kup_node::precheck_host::Packages;
@@ -104,6 +104,10 @@ fn manual(packages: &Packages) -> Manual {
     packages::named(&packages.manager).map(PackageManager::manual).unwrap_or_default()
 }
 
+fn package_of<'a>(other: &'a Names, program: &'a str) -> &'a str {
+    other.get(program).map_or(program, String::as_str)
+}
+
 fn host_findings(host: &str, packages: &Packages, target: Version, plan: &Plan) -> Vec<Finding> {
     let mut found = Vec::new();
     let manual = manual(packages);
@@ -121,9 +125,13 @@ fn host_findings(host: &str, packages: &Packages, target: Version, plan: &Plan) 
     let held = |name: &str| packages.held.iter().any(|held| held == name);
     let loose: Vec<_> = NAMES.iter().filter(|name| is_installed(name) && !held(name)).collect();
     if !loose.is_empty() {
+        let loose = loose.iter().map(|name| package_of(&packages.names, name));
         let evidence =
-            format!("{} are not held: any {} would upgrade them", few(&loose), manual.update);
-        found.push(Finding::warning(Id::PackageNotHeld, host, evidence).fix(manual.hold));
+            format!("{} are not held: any {} would upgrade them", few(loose), manual.update);
+        found.push(
+            Finding::warning(Id::PackageNotHeld, host, evidence)
+                .fix(manual.hold_with(&packages.names)),
+        );
     }
     if let Some(broken) = &packages.broken {
         found.push(
@@ -232,6 +240,8 @@ fn target_of(host: &str, packages: &Packages, target: Version, plan: &Plan) -> O
     }
     let minor = format!("{}.{}", target.major, target.minor);
     let all: Vec<_> = without.iter().flat_map(|name| offered(name)).collect();
+    let without: Vec<_> =
+        without.iter().map(|name| package_of(&packages.new_names, name)).collect();
     if !all.iter().any(|version| version.minor == target.minor) {
         let newest = all.iter().max().map_or("none".to_owned(), |newest| format!("{newest}"));
         // The reason why the repository of this minor version could not be read.
@@ -247,6 +257,9 @@ fn target_of(host: &str, packages: &Packages, target: Version, plan: &Plan) -> O
                     .to_owned()
             }
             "" => repository,
+            refresh if !packages.new_names.is_empty() => format!(
+                "add a repository that has them, then {refresh}; if they have other names in {minor}, set kube_package_names"
+            ),
             refresh => {
                 format!("add the repository of this minor version ({repository}), then {refresh}")
             }

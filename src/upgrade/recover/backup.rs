@@ -14,7 +14,7 @@ use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
 use crate::upgrade::backup::{self, HOST_DESCRIPTION, HOST_FILES, SNAPSHOT, SNAPSHOT_SUM, STATE};
 use crate::upgrade::inventory::own_files::backup_roots;
 use crate::upgrade::lists::counted;
-use kup_host::module_utils::packages::KUBERNETES;
+use kup_host::module_utils::packages::{KUBERNETES, Names, names};
 use kup_host::paths;
 use kup_host::version::Version;
 use kup_node::archive::Archive;
@@ -51,6 +51,8 @@ pub(super) struct SavedHost {
     pub hostname: Option<String>,
     /// Versions of kubeadm, kubelet and kubectl for the package manager; patterns if the backup has only those of Kubernetes.
     pub packages: BTreeMap<String, String>,
+    /// Names of their packages, if the backup has them.
+    pub package_names: Option<Names>,
     pub is_held: bool,
 }
 
@@ -115,6 +117,7 @@ impl Backup {
             node,
             hostname: Some(hostname),
             is_held: !versions.held.is_empty(),
+            package_names: Some(names::complete(&versions.package_names)),
             packages: versions.packages,
         }))
     }
@@ -140,6 +143,7 @@ impl Backup {
             hostname: node.filter(|_| !profile.overrides_name).map(str::to_owned),
             node: node.unwrap_or_default().to_owned(),
             packages: packages.collect(),
+            package_names: None,
             is_held: true,
             profile,
         }

@@ -170,9 +170,10 @@ impl<'a> Host<'a> {
     pub(super) fn plan(&self, saved: &SavedHost) -> (HostPlan, String) {
         let installed =
             |name| self.survey.now.packages.get(name).and_then(|text| Version::parse(text));
-        let packages = Packages::group(saved.packages.iter().filter(|(name, wanted)| {
+        let packages = saved.packages.iter().filter(|(name, wanted)| {
             Version::parse(wanted).is_some_and(|version| installed(*name) != Some(version))
-        }));
+        });
+        let packages = Packages::group(packages, saved.package_names.as_ref());
 
         let installs = packages.iter().map(|group| self.describe(group));
         let files = match self.survey.own.is_node {

@@ -16,7 +16,7 @@ pub(super) async fn check(
     let hosts = backup.hosts.iter().filter(|(host, _)| recovery.hosts.contains_key(*host));
     let questions = hosts.map(|(host, saved)| async move {
         let archive = [(ARCHIVE, backup.directory.join(&saved.archive))];
-        let call = RecoveryHost::check(saved.packages.clone());
+        let call = RecoveryHost::check(saved.packages.clone(), saved.package_names.clone());
         (host, context.call_with_files(host, call, archive).await)
     });
     let questions: Vec<_> = questions.collect();

@@ -11,10 +11,11 @@ use super::backups::MAX_LAG;
 use super::input::{Host, World};
 use super::nodes;
 use super::packages::Packages;
+use kup_host::module_utils::packages::names;
 use kup_host::version::Version;
 use kup_node::host_state::{Now, Record};
 use kup_node::image::Image;
-use kup_node::layout::ETCD;
+use kup_node::layout::{ETCD, KUBELET};
 use kup_node::releases::etcd::{V3_7, needs_patch};
 
 /// Changes that restore the previous state of a host.
@@ -98,6 +99,8 @@ pub(super) fn host_plan(
                 joined: true,
                 restore,
                 restore_kubelet,
+                // The other host's packages can have other names.
+                package_groups: Packages::group(&like.packages, None),
                 ..HostPlan::new(&host.now, &like, &like)
             });
         }
@@ -113,6 +116,12 @@ pub(super) fn host_plan(
     let mut now = host.now.clone();
     now.components.retain(|name, _| !host.missing.lost.contains_key(name));
     let back = HostPlan::new(&now, &record.host, &with_kubelet.host);
+    if back.kubelet && !back.packages.contains_key(KUBELET) {
+        return Err(format!(
+            "cannot get its kubelet {} back, because its saved state has no package of it",
+            with_kubelet.version
+        ));
+    }
     Ok(HostPlan {
         own_kubelet: older.map(|record| record.version.clone()),
         state: record.path.clone(),
@@ -165,7 +174,10 @@ impl HostPlan {
             restores: true,
             kubelet: changes.contains_key("kubelet") || now.kubelet != with_kubelet.kubelet,
             packages: with_kubelet.packages.clone(),
-            package_groups: Packages::group(&with_kubelet.packages),
+            package_groups: Packages::group(
+                &with_kubelet.packages,
+                Some(&names::complete(&with_kubelet.package_names)),
+            ),
             pods,
             components: with_pods.components.clone(),
             changes,

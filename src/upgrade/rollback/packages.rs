@@ -9,24 +9,29 @@ use serde::{Deserialize, Serialize};
 use super::Plan;
 use crate::actions::{Context, Error};
 use crate::upgrade::precheck::{Id, Ignore, few};
+use kup_host::module_utils::packages::Names;
 use kup_host::version::Version;
 use kup_node::host_state::{Checked, HostState};
 
 /// Packages of one version.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct Packages {
-    /// Names of the packages.
+    /// Names of their programs.
     pub names: Vec<String>,
     /// Version of Kubernetes.
     pub version: String,
     /// Version for the package manager.
     package_version: String,
+    /// The package of each program, if the saved state has that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub package_names: Option<Names>,
 }
 
 impl Packages {
     /// Groups names and versions of packages by their version, the oldest first.
     pub(crate) fn group<'a>(
         packages: impl IntoIterator<Item = (&'a String, &'a String)>,
+        package_names: Option<&Names>,
     ) -> Vec<Self> {
         let mut by_version: BTreeMap<_, Vec<String>> = BTreeMap::new();
         for (name, exact) in packages {
@@ -40,13 +45,19 @@ impl Packages {
             names,
             version: version.map_or_else(|| exact.clone(), |version| version.to_string()),
             package_version: exact.clone(),
+            package_names: package_names.cloned(),
         });
         groups.collect()
     }
 
     /// Returns the packages of a node for a version.
     pub(crate) fn new(names: Vec<String>, version: Version) -> Self {
-        Self { names, version: version.to_string(), package_version: format!("{version}-*") }
+        Self {
+            names,
+            version: version.to_string(),
+            package_version: format!("{version}-*"),
+            package_names: None,
+        }
     }
 }
 

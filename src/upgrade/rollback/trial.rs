@@ -117,6 +117,10 @@ impl RollbackTrial {
             let arguments = TrialHost {
                 version: Some(Text(plan.kubelet_version.clone())),
                 package_version: Some(Text(package)),
+                package_names: back
+                    .package_groups
+                    .first()
+                    .and_then(|group| group.package_names.clone()),
                 repository: Some(Text(if keeps { "keep" } else { "switch" }.to_owned())),
                 programs: self.programs.clone(),
                 folder: self.folder.as_ref().map(|folder| HostPath(folder.into())),

@@ -44,6 +44,7 @@ fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
         "drain_wait_for" => |value| pod_groups("wait_for", value),
         "drop_edits" | "rehearse_drop_edits" => edit_patterns,
         "etcd_programs" => etcd_programs,
+        "kube_package_names" => package_names,
         "kube_programs" => {
             |value| accepts("precheck", json!({"version": "1.0.0", "programs": value}))
         }
@@ -183,6 +184,20 @@ fn worker_pools(value: &Json) -> Verdict {
     let mut sizes = pools.iter().flat_map(PoolSetting::serial);
     match sizes.find(|size| serial::size(size, WORKERS).is_none_or(|number| number == 0)) {
         Some(size) => Err(format!("expected a number of workers or a percentage, not '{size}'")),
+        None => Ok(Vec::new()),
+    }
+}
+
+fn package_names(value: &Json) -> Verdict {
+    // apt reads a dash at either end as an instruction.
+    let is_name = |text: &str| {
+        let name = text.replace("{minor}", "1");
+        let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.+".contains(c));
+        is_plain && !name.is_empty() && name.trim_matches('-') == name
+    };
+    let mut names = value.as_object().into_iter().flatten().filter_map(|(_, name)| name.as_str());
+    match names.find(|name| !is_name(name)) {
+        Some(name) => Err(format!("expected the name of a package, not '{name}'")),
         None => Ok(Vec::new()),
     }
 }

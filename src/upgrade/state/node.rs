@@ -17,7 +17,6 @@ use crate::upgrade::run::Run;
 use crate::upgrade::run::node_step::{NodeStep, parameter};
 use crate::vars::TaskScope;
 use kup_host::module_utils::Situation;
-use kup_host::module_utils::packages::KUBERNETES;
 
 const UPGRADE: &str = "upgrade";
 const ROLLBACK: &str = "rollback";
@@ -93,10 +92,8 @@ type Parameters = (NodeStep, Option<String>);
 
 /// A rollback passes through each minor version before the last, and installs its packages of Kubernetes.
 fn downloads(state: &RunState, host: &str) -> Vec<String> {
-    let is_kubernetes = |file: &&PathBuf| {
-        let name = file.file_name().unwrap_or_default().to_string_lossy();
-        KUBERNETES.iter().any(|package| name.starts_with(package))
-    };
+    let is_kubernetes =
+        |file: &&PathBuf| file.file_name().unwrap_or_default().to_string_lossy().contains("kube");
     let files = state.downloads.get(host).into_iter().flatten();
     files
         .filter(|file| state.is_last_round() || !is_kubernetes(file))

@@ -185,6 +185,43 @@ fn packages_are_upgraded_and_rolled_back_by_each_package_manager() {
 }
 
 #[test]
+fn packages_with_the_minor_version_in_their_names_are_replaced() {
+    let host = Host::start();
+    host.command(
+        "rpm -e kubeadm kubelet kubectl && rpm -i /lab/versioned/*/kubernetes1.33*.rpm && \
+         sed -i 's,^baseurl.*,baseurl=file:///lab/versioned,; /^exclude/d' /etc/yum.repos.d/kubernetes.repo",
+    );
+    let install = |names: &str, version: &str| {
+        host.run(&format!(
+            "    - kube_packages: {{packages: [{names}], version: {version}-*, allow_downgrade: true}}\n"
+        ))
+    };
+    let installed = || host.command("rpm -qa 'kube*' | sort | xargs");
+
+    for manager in ["dnf4", "dnf5"] {
+        host.command(&format!("use {manager} && dnf versionlock add 'kubernetes1.33*'"));
+        let before = installed();
+
+        // This kubeadm requires the kubelet of its version, which has to wait for the drain.
+        install("kubeadm, kubectl", "1.34.9");
+        let ahead = installed();
+        assert!(
+            ahead.contains("kubernetes1.33-1.33.13") && ahead.contains("kubernetes1.34-kubeadm"),
+            "{ahead}"
+        );
+
+        install("kubelet, kubectl", "1.34.9");
+        assert!(!installed().contains("1.33"), "{manager}");
+        let locks = host.command("rpm -Va 'kube*' && dnf versionlock list");
+        assert!(locks.contains("kubernetes1.34-client") && !locks.contains("1.33"), "{locks}");
+        assert!(install("kubeadm, kubelet, kubectl", "1.34.9").contains("changed=0 "), "{manager}");
+
+        install("kubeadm, kubelet, kubectl", "1.33.13");
+        assert_eq!(installed(), before);
+    }
+}
+
+#[test]
 fn maintenance_updates_packages_with_each_package_manager() {
     let host = Host::start();
     for manager in ["dnf4", "dnf5", "zypper"] {

@@ -1,6 +1,7 @@
 //! Connection settings of a host, from its `ansible_*` variables, the keywords of the task and the
 //! options of the command line.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,7 +53,22 @@ impl Resolver<'_> {
     ) -> Result<Remote, Failure> {
         let endpoint = self.endpoint(host)?;
         let become_ = self.become_()?.filter(|become_| !self.is_same_user(&endpoint, become_));
-        Ok(Remote { host: host.to_owned(), endpoint, become_, pool: pool.clone() })
+        let environment = self.environment()?;
+        Ok(Remote { host: host.to_owned(), endpoint, become_, environment, pool: pool.clone() })
+    }
+
+    /// Returns the variables with the host's own values of [`Settings::host_settings`], unless they are empty.
+    fn environment(&self) -> Result<BTreeMap<String, String>, Failure> {
+        let mut environment = BTreeMap::new();
+        let used =
+            self.settings.host_settings.iter().filter(|_| self.settings.used_settings.is_some());
+        for (setting, variable) in used {
+            if let Some(value) = self.variable(&[setting])?.filter(Value::is_true) {
+                environment
+                    .insert((*variable).to_owned(), crate::template::to_json(&value)?.to_string());
+            }
+        }
+        Ok(environment)
     }
 
     fn endpoint(&self, host: &str) -> Result<Endpoint, Failure> {

@@ -109,14 +109,17 @@ pub fn installed(context: &Context, names: &[String]) -> Result<BTreeMap<String,
     query(context, names, |status| status.ends_with('i'))
 }
 
-/// Returns whether a package has installed this file. dpkg reads the lists of all packages for that, so a yes counts until one
-/// of them changes.
-pub(crate) fn owns(context: &Context, path: &Path) -> bool {
+/// Returns the package that has installed this file. dpkg reads the lists of all packages for that, so the answer counts
+/// until one of them changes.
+pub(crate) fn owner(context: &Context, path: &Path) -> Option<String> {
     static OWNED: Memo<(FileIdentity, PathBuf), Output> = Memo::empty();
     let key = std::fs::metadata(DATABASE).ok().map(|database| (database.into(), path.to_owned()));
 
     let search = Process::new("dpkg-query").in_context(context).arg("-S").arg(path);
-    OWNED.get_or_ask(key, || search.run().ok().filter(Output::success)).is_some()
+    let found = OWNED.get_or_ask(key, || search.run().ok().filter(Output::success))?;
+    // Lines about diversions precede the one with `NAME: PATH` or `NAME:ARCHITECTURE: PATH`.
+    let line = found.stdout.lines().last().unwrap_or_default();
+    line.split([':', ',']).next().map(str::to_owned)
 }
 
 /// Returns those packages that are held. apt-mark would first rebuild its cache after each change.

@@ -6,18 +6,22 @@ use std::path::{Path, PathBuf};
 
 use kup_host::module_utils::files::{cannot, write_private};
 use kup_host::module_utils::process::Process;
-use kup_host::module_utils::{Context, Failure, dpkg};
+use kup_host::module_utils::{Context, Failure, dpkg, packages};
 
-const PACKAGES: [&str; 2] = ["kubeadm", "kubelet"];
+const PROGRAMS: [&str; 2] = ["kubeadm", "kubelet"];
 const OF_PACKAGES: [&str; 2] = ["/usr/lib/systemd/system", "/lib/systemd/system"];
 const OF_USER: &str = "/etc/systemd/system";
 
 /// Returns the edited files that are in effect.
 pub(super) fn edited(context: &Context) -> Vec<PathBuf> {
     let is_unit = |file: &Path| copy_of(file).is_some();
+    // The precheck reports a package manager that does not answer.
+    let names = packages::installed_names(context).unwrap_or_default();
+    let packages = PROGRAMS.map(|program| names.get(program).map_or(program, String::as_str));
+
     let mut files: Vec<_> =
-        PACKAGES.iter().flat_map(|name| dpkg::modified(context, name, is_unit)).collect();
-    let rpm = Process::new("rpm").args(["--verify", "--nodeps", "--noscripts"]).args(PACKAGES);
+        packages.iter().flat_map(|name| dpkg::modified(context, name, is_unit)).collect();
+    let rpm = Process::new("rpm").args(["--verify", "--nodeps", "--noscripts"]).args(packages);
     files.extend(changed_files(&rpm.in_context(context).run().unwrap_or_default().stdout));
 
     files.retain(|file| copy_of(file).is_some_and(|copy| fs::symlink_metadata(copy).is_err()));

@@ -27,20 +27,21 @@ pub(crate) fn missing(dir: &Path, context: &Context) -> Result<Missing, Failure>
     let saved = saved(dir)?;
     let left = || {
         let record = start(&saved, &now)?;
-        Some((&record.host.packages, Version::parse(&record.version)?))
+        Some((&record.host, Version::parse(&record.version)?))
     };
-    let current = now.whole().map(|version| (&now.packages, version));
-    let Some((installed, version)) = current.or_else(left) else {
+    let current = now.whole().map(|version| (&now, version));
+    let Some((host, version)) = current.or_else(left) else {
         // The backup reports that there is no state.
         return Ok(Missing::default());
     };
     let earlier =
         saved.iter().rev().find(|record| Version::parse(&record.version) == Some(version));
-    not_offered(installed, version, earlier, context)
+    not_offered(&host.packages, version, earlier, &host.choose_names(context))
 }
 
 /// Finds the packages of a saved state that are not installed, and that neither the repositories nor the cache have.
 pub(super) fn missing_of(record: &Record, context: &Context) -> Result<Missing, Failure> {
+    let context = &record.host.choose_names(context);
     let (Some(manager), Some(version)) = (packages::of_kubelet(context), record.kubelet()) else {
         return Ok(Missing::default());
     };
@@ -60,6 +61,7 @@ pub(super) fn missing_of(record: &Record, context: &Context) -> Result<Missing, 
 
 /// Returns whether the host has the packages of a saved state, while its saved repositories have dropped them.
 pub(super) fn are_only_cached(record: &Record, context: &Context) -> bool {
+    let context = &record.host.choose_names(context);
     let (Some(manager), Some(version)) = (packages::of_kubelet(context), record.kubelet()) else {
         return false;
     };
@@ -69,8 +71,8 @@ pub(super) fn are_only_cached(record: &Record, context: &Context) -> bool {
     };
     // Without any file in the cache, a repository that is down for a moment must not count as dropped.
     let mut packages = record.host.packages.iter();
-    packages.any(|(name, version)| manager.cached(name, version).is_some())
-        && are_cached(context, &record.host.packages)
+    packages.any(|(name, version)| manager.cached(context, name, version).is_some())
+        && are_cached(context, &record.host)
         && with_sources(record, context, is_dropped).unwrap_or(false)
 }
 
@@ -91,7 +93,7 @@ pub(crate) fn not_on_host(
     let installed = manager.installed(context, &KUBERNETES.map(str::to_owned)).unwrap_or_default();
     let mut packages = packages.clone();
     packages.retain(|name, version| {
-        installed.get(name) != Some(version) && manager.cached(name, version).is_none()
+        installed.get(name) != Some(version) && manager.cached(context, name, version).is_none()
     });
     packages
 }
@@ -111,7 +113,7 @@ fn not_offered(
     let manager = packages::of_kubelet(context).filter(|manager| manager.has_repositories());
     let Some(manager) = manager else { return Ok(Missing::default()) };
     let mut not_cached = installed.clone();
-    not_cached.retain(|name, version| manager.cached(name, version).is_none());
+    not_cached.retain(|name, version| manager.cached(context, name, version).is_none());
     if not_cached.is_empty() {
         return Ok(Missing::default());
     }
@@ -171,9 +173,10 @@ pub(super) fn has_minor(context: &Context, version: Version) -> Option<bool> {
 }
 
 /// Returns whether each of these versions is installed, or has its file on the host.
-pub(super) fn are_cached(context: &Context, packages: &Installed) -> bool {
+pub(super) fn are_cached(context: &Context, saved: &Now) -> bool {
+    let context = &saved.choose_names(context);
     packages::of_kubelet(context)
-        .is_some_and(|manager| not_on_host(context, manager, packages).is_empty())
+        .is_some_and(|manager| not_on_host(context, manager, &saved.packages).is_empty())
 }
 
 /// Returns whether an interrupted upgrade has switched the package repositories of the host, and changed

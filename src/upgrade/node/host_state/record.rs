@@ -8,7 +8,7 @@ use crate::layout::Root;
 use crate::pki::Certificate;
 use crate::{kubelet, static_pod};
 use kup_host::format::Format;
-use kup_host::module_utils::packages::{self, Installed, KUBERNETES};
+use kup_host::module_utils::packages::{self, KUBERNETES, Names, names};
 use kup_host::module_utils::{Context, Failure, commands, programs};
 use kup_host::version::Version;
 
@@ -16,8 +16,11 @@ use kup_host::version::Version;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Now {
-    /// Versions of the packages, as the package manager reports them.
+    /// Versions of the packages by their programs, as the package manager reports them.
     pub packages: BTreeMap<String, String>,
+    /// Packages that have other names than their programs.
+    #[serde(skip_serializing_if = "Names::is_empty")]
+    pub package_names: Names,
     pub held: Vec<String>,
     /// Version without a leading `v`, such as `1.31.2`.
     pub kubeadm: Option<String>,
@@ -71,16 +74,19 @@ pub struct Record {
 impl Now {
     pub fn read(context: &Context) -> Result<Self, Failure> {
         let version = |version: Option<Version>| version.map(|version| version.to_string());
-        let (packages, held) = packages(context)?;
         Ok(Self {
-            packages,
-            held,
             kubeadm: version(kubeadm_version(context)),
             kubelet: version(kubelet::version(context).ok().flatten()),
             components: static_pod::tags(Root::HOST),
             stopped: static_pod::stopped(Root::HOST),
             restoring: static_pod::restore_mark::snapshot(Root::HOST)?,
+            ..packages(context)?
         })
+    }
+
+    /// Returns the context in which these versions have the names that their packages had.
+    pub(crate) fn choose_names(&self, context: &Context) -> Context {
+        names::choose(context, Some(&names::complete(&self.package_names)))
     }
 
     /// Returns the version that all components have in common, or `None` during an upgrade. Ignores
@@ -163,10 +169,15 @@ pub(super) fn left<'a>(saved: &'a [Record], now: &Now) -> Option<&'a Record> {
     older.max_by_key(version).or_else(|| start(saved, now))
 }
 
-fn packages(context: &Context) -> Result<(Installed, Vec<String>), Failure> {
-    let Some(manager) = packages::of_kubelet(context) else { return Ok(Default::default()) };
+fn packages(context: &Context) -> Result<Now, Failure> {
+    let Some(manager) = packages::of_kubelet(context) else { return Ok(Now::default()) };
     let names = KUBERNETES.map(str::to_owned);
-    Ok((manager.installed(context, &names)?, manager.held(context, &names)?))
+    Ok(Now {
+        packages: manager.installed(context, &names)?,
+        package_names: manager.names(context)?,
+        held: manager.held(context, &names)?,
+        ..Now::default()
+    })
 }
 
 /// Returns the version of kubeadm, or `None` if it is not installed or does not report it.

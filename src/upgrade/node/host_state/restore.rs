@@ -160,7 +160,7 @@ impl Restore<'_> {
         outcome.changed = !changed.is_empty();
         Ok(outcome
             .with("files", changed)
-            .with("packages_cached", previous::are_cached(self.context, &record.host.packages))
+            .with("packages_cached", previous::are_cached(self.context, &record.host))
             .with("images", json!(static_pod::images(Root::HOST)))
             .with("version", record.version.clone())
             .with("path", record.path.clone()))
@@ -174,8 +174,9 @@ impl Restore<'_> {
     fn is_available(&self, record: &Record) -> bool {
         let saved = &record.host.packages;
         let names: Vec<_> = saved.keys().cloned().collect();
-        let available = packages::of_kubelet(self.context)
-            .and_then(|manager| manager.available(self.context, &names).ok());
+        let context = &record.host.choose_names(self.context);
+        let available = packages::of_kubelet(context)
+            .and_then(|manager| manager.available(context, &names).ok());
         available.is_some_and(|available| {
             saved.iter().all(|(name, version)| {
                 available.get(name).is_some_and(|versions| versions.contains(version))

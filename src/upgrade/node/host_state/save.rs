@@ -10,6 +10,7 @@ use super::previous::{has_minor, source_files};
 use super::record::{FORMAT, Now, Record, left};
 use super::{RECORD, archive, backups, files, read_record, saved};
 use crate::changes::Store;
+use crate::layout::KUBELET;
 use crate::node_files::create_private_directory;
 use kup_host::module_utils::files::{cannot, write_private};
 use kup_host::module_utils::packages;
@@ -37,6 +38,7 @@ pub(super) fn save(
         },
     };
 
+    let has_package = now.packages.contains_key(KUBELET);
     let sources = (has_minor(context, version) == Some(true)).then(|| source_files(context));
     let staged = context.scratch.join("state");
     let host = Host { root: Path::new("/"), dir, staged: &staged, context };
@@ -51,6 +53,10 @@ pub(super) fn save(
     }
     if let Some(manager) = packages::of_kubelet(context) {
         saved.changed |= manager.keep(context, dir)?;
+    }
+    if !has_package {
+        let text = "this host cannot be rolled back to the backup: kup-play does not know how its kubelet was installed";
+        saved = saved.with("warnings", vec![text]);
     }
     Ok(saved)
 }

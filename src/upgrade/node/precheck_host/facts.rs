@@ -105,6 +105,12 @@ pub struct Manifest {
 pub struct Packages {
     /// Its name, as in the fact `pkg_mgr`.
     pub manager: String,
+    /// The installed packages and those of the target, by program, if they have other names. All other fields use the
+    /// names of the programs.
+    #[serde(default)]
+    pub names: kup_host::module_utils::packages::Names,
+    #[serde(default)]
+    pub new_names: kup_host::module_utils::packages::Names,
     /// Installed version of each package.
     pub installed: BTreeMap<String, String>,
     /// Packages that an upgrade of the whole system skips.

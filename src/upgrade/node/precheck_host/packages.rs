@@ -3,11 +3,12 @@
 use std::path::Path;
 
 use super::facts::Packages;
+use crate::layout::KUBELET;
 use crate::{host_state, kube_repository};
 use kup_host::module_utils::glob::matches;
 use kup_host::module_utils::packages::{
-    self, Available, Former, KUBERNETES, KeyQuery, Keyring, LOCK_TIMEOUT, PackageManager, Request,
-    State,
+    self, Available, Former, KUBERNETES, KeyQuery, Keyring, LOCK_TIMEOUT, Names, PackageManager,
+    Request, State,
 };
 use kup_host::module_utils::{Context, Failure};
 use kup_host::version::Version;
@@ -28,7 +29,7 @@ pub(super) fn collect(
         let installed = manager.installed(context, &KUBERNETES.map(str::to_owned));
         let unfitting = KUBERNETES
             .into_iter()
-            .filter(|name| manager.cached(name, version).is_none())
+            .filter(|name| manager.cached(context, name, version).is_none())
             .map(str::to_owned)
             .collect();
         return Some(installed.map(|installed| Packages {
@@ -68,6 +69,8 @@ fn query(
     let keyrings = manager.keyrings(context, KeyQuery::new(repository, false))?;
     let mut packages = Packages {
         manager: manager.name().to_owned(),
+        names: manager.names(context)?,
+        new_names: new_names(context, manager, version)?,
         held,
         installed,
         offered,
@@ -79,8 +82,9 @@ fn query(
         ..Packages::default()
     };
     packages.unfitting = unfitting(&packages, version);
-    packages.former = Former::in_use(context, manager)
-        .filter(|_| manager.has_repositories() && !is_on_host(manager, &packages, version));
+    packages.former = Former::in_use(context, manager).filter(|_| {
+        manager.has_repositories() && !is_on_host(context, manager, &packages, version)
+    });
     if packages.offered.values().all(Vec::is_empty)
         && let Some(reason) = manager.unusable_repository(context)
     {
@@ -104,13 +108,32 @@ fn query(
     Ok(packages)
 }
 
+/// Returns those packages of the target that have other names than their programs.
+fn new_names(
+    context: &Context,
+    manager: &dyn PackageManager,
+    version: &str,
+) -> Result<Names, Failure> {
+    let mut names = Names::new();
+    for program in KUBERNETES {
+        names.insert(program.to_owned(), manager.name_at(context, program, version)?);
+    }
+    names.retain(|program, name| program != name);
+    Ok(names)
+}
+
 /// Returns whether the target's packages are installed or downloaded.
-fn is_on_host(manager: &dyn PackageManager, packages: &Packages, version: &str) -> bool {
+fn is_on_host(
+    context: &Context,
+    manager: &dyn PackageManager,
+    packages: &Packages,
+    version: &str,
+) -> bool {
     let fits = |found: &&String| matches(version, found);
     KUBERNETES.into_iter().all(|name| {
         let mut offered = packages.offered.get(name).into_iter().flatten().filter(fits);
         packages.installed.get(name).as_ref().is_some_and(fits)
-            || offered.any(|found| manager.cached(name, found).is_some())
+            || offered.any(|found| manager.cached(context, name, found).is_some())
     })
 }
 
@@ -136,8 +159,8 @@ fn refusal_reason(
     if names.is_empty() {
         return None;
     }
-    let request = Request {
-        names: &names,
+    let request = |names| Request {
+        names,
         version: Some(version),
         state: State::Installed,
         hold: true,
@@ -146,7 +169,12 @@ fn refusal_reason(
         lock_timeout: LOCK_TIMEOUT,
     };
     let context = Context { check: true, ..context.clone() };
-    request.run(&context, manager).err().map(String::from)
+    let refusal = |names| request(names).run(&context, manager).err().map(String::from);
+
+    // kubeadm is installed before the kubelet, which the packages of a distribution may not allow.
+    let first: Vec<_> = names.iter().filter(|name| *name != KUBELET).cloned().collect();
+    let has_other_names = !packages.names.is_empty() || !packages.new_names.is_empty();
+    refusal(&names).or_else(|| (has_other_names && !first.is_empty()).then(|| refusal(&first))?)
 }
 
 /// Finds out whether a rollback could install the packages that the upgrade replaces.

@@ -50,6 +50,8 @@ pub struct RecoveryHost {
     /// Versions of the packages to install, for `checked`.
     #[serde(default)]
     packages: BTreeMap<String, String>,
+    /// Their names, if the backup has them.
+    package_names: Option<packages::Names>,
     /// The host's files in the backup, for `surveyed`, `checked`, `sources` and `restored`.
     archive: Option<PathBuf>,
     /// Directory for the files that are replaced, or the path of the snapshot.
@@ -97,8 +99,11 @@ impl RecoveryHost {
     }
 
     /// Checks whether the host can get these packages with the package sources in the backup.
-    pub fn check(packages: BTreeMap<String, String>) -> Call<Supplies> {
-        Call::new(&Self { state: State::Checked, packages, ..Self::default() })
+    pub fn check(
+        packages: BTreeMap<String, String>,
+        package_names: Option<packages::Names>,
+    ) -> Call<Supplies> {
+        Call::new(&Self { state: State::Checked, packages, package_names, ..Self::default() })
     }
 
     /// Restores all files or only the package sources, and keeps those that it replaces in `aside`.
@@ -124,6 +129,7 @@ impl Module for RecoveryHost {
             State::Packed => Ok(Outcome::from_output(&pack(context, self.others)?)),
             State::Surveyed => Ok(Outcome::from_output(&Survey::read(context, archive.as_ref())?)),
             State::Checked => {
+                let context = &packages::names::choose(context, self.package_names.as_ref());
                 let supplies =
                     Supplies::read(context, &archive.unwrap_or_default(), &self.packages);
                 Ok(Outcome::from_output(&supplies))

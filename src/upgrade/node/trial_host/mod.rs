@@ -31,6 +31,7 @@ use super::edits::patches::Patches;
 use super::edits::render::Configuration;
 use super::new_kubeadm::NewKubeadm;
 use kup_host::module_utils::args::{HostPath, Text};
+use kup_host::module_utils::packages::{Names, names};
 use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
@@ -70,6 +71,9 @@ pub struct TrialHost {
     /// With `current`: values that are changed in the manifests and in the kubelet's configuration.
     #[serde(default)]
     pub changes: Vec<Edit>,
+    /// With `previous`: the names that the packages had.
+    #[serde(default)]
+    pub package_names: Option<Names>,
     /// Only download the kubeadm of the version, for later tasks of this run.
     #[serde(default)]
     pub only_kubeadm: bool,
@@ -188,7 +192,7 @@ impl Module for TrialHost {
                 snapshot: self.snapshot,
                 archive: self.archive,
                 group: memory::Group::new(),
-                environment: context.environment.clone(),
+                environment: names::choose(context, self.package_names.as_ref()).environment,
                 kubelet: super::kubelet::arguments(),
             },
         )

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Package, PackageManager};
 use crate::module_utils::process::Output;
-use crate::module_utils::{Failure, Proof};
+use crate::module_utils::{Context, Failure, Proof};
 
 /// The packages in a cache before a task, which tell its downloads from those that a person has put there.
 pub struct Contents {
@@ -38,9 +38,13 @@ fn packages_in(directories: &[&str]) -> BTreeSet<PathBuf> {
 }
 
 /// Returns the file of a downloaded package.
-pub(super) fn file(manager: &dyn PackageManager, package: &Package) -> Result<PathBuf, Failure> {
+pub(super) fn file(
+    context: &Context,
+    manager: &dyn PackageManager,
+    package: &Package,
+) -> Result<PathBuf, Failure> {
     let Package { name, version, file, .. } = package;
-    let file = file.clone().or_else(|| manager.cached(name, version));
+    let file = file.clone().or_else(|| manager.cached(context, name, version));
     file.ok_or_else(|| {
         let cache = manager.manual().cache;
         Failure::new(format!("cannot find {name} {version} in {cache} after its download"))
@@ -51,16 +55,22 @@ pub(super) fn file(manager: &dyn PackageManager, package: &Package) -> Result<Pa
 pub(super) fn unpacked(
     output: &Output,
     package: &Package,
+    program: &str,
     directory: &Path,
 ) -> Result<PathBuf, Failure> {
-    let program = directory.join("usr/bin").join(&package.name);
-    match output.success() && program.is_file() {
-        true => Ok(program),
-        false => {
-            let Package { name, version, .. } = package;
-            Err(Failure::new(format!("cannot unpack {name} {version}: {}", output.stderr.trim())))
-        }
+    let Package { name, version, .. } = package;
+    let failure = |reason: &str| Failure::new(format!("cannot unpack {name} {version}: {reason}"));
+    if !output.success() {
+        return Err(failure(output.stderr.trim()));
     }
+
+    let found = files_below(directory).into_iter().find(|file| is_program(file, program));
+    found.ok_or_else(|| failure(&format!("it has no {program}")))
+}
+
+/// Returns whether a path in a package is that of a program, and not that of its completion or its settings.
+pub(super) fn is_program(path: &Path, program: &str) -> bool {
+    ["bin", "sbin"].iter().any(|directory| path.ends_with(Path::new(directory).join(program)))
 }
 
 /// Returns the file below one of these directories whose name begins and ends like this.

@@ -8,7 +8,7 @@ use super::rpm::repositories::{self, Repositories};
 use super::transaction::{self, Transaction};
 use super::{
     Address, Available, Change, Installed, KeyQuery, Manual, Order, Package, PackageManager,
-    PlannedChange, Source, Update, cache, rpm,
+    PlannedChange, Source, Update, cache, names, rpm,
 };
 use crate::module_utils::process::Output;
 use crate::module_utils::{Context, Failure, commands, hinted};
@@ -140,8 +140,9 @@ impl Dnf {
 
         let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
         if last.0 != sources {
-            let query = ["--quiet", "repoquery", "--available", "--qf", "%{repoid}\\n", "kubeadm"];
-            let words = [self.unrestricted(), rpm::words(&query)].concat();
+            let query = ["--quiet", "repoquery", "--available", "--qf", "%{repoid}\\n"];
+            let kubeadm = names::candidates(context, &self, &["kubeadm"]);
+            let words = [self.unrestricted(), rpm::words(&query), kubeadm].concat();
             let output = self.run(context, super::LOCK_TIMEOUT, &words).unwrap_or_default();
             *last = (sources, output.stdout.split_whitespace().map(str::to_owned).collect());
         }
@@ -177,8 +178,44 @@ impl Dnf {
             // Otherwise, the next transaction deletes the packages, even if it installs others.
             words.extend(rpm::words(&["--downloadonly", "--setopt=keepcache=True"]));
         }
+        if !order.replaced.is_empty() {
+            words.extend(rpm::words(&[
+                "--allowerasing",
+                "--setopt=clean_requirements_on_remove=False",
+            ]));
+        }
         words.extend(rpm::arguments(order.packages, "-"));
         words
+    }
+
+    /// Returns whether the packages require a kubelet of their own version, as Fedora's kubeadm does. Fails if their
+    /// installation would remove unrelated packages.
+    fn needs_kubelet(self, context: &Context, order: &Order) -> Result<bool, Failure> {
+        if order.kubelet.is_none() && order.replaced.is_empty() {
+            return Ok(false);
+        }
+        let output = self.run(context, order.lock_timeout, &self.arguments(order, true, false))?;
+        if !output.success() && !Self::is_aborted(&output) {
+            return Err(Self::explain(&rpm::what("install", order.packages), &output));
+        }
+
+        let planned = planned_changes(&output.stdout);
+        if planned.iter().any(|change| Some(change.name.as_str()) == order.kubelet) {
+            return Ok(true);
+        }
+        order.check_removals(&planned).map(|()| false)
+    }
+
+    /// Returns the file of a downloaded package. Those of a repository on this host are not copied to the cache.
+    fn file(self, context: &Context, package: &Package) -> Result<PathBuf, Failure> {
+        cache::file(context, &self, package).or_else(|missing| {
+            let exact = format!("{}-{}", package.name, package.version);
+            let query = rpm::words(&["--quiet", "repoquery", "--available", "--location", &exact]);
+            let words = [self.unrestricted(), query].concat();
+            let found = self.must(context, "cannot find the package", &words)?.stdout;
+            let local = found.lines().find_map(|location| location.strip_prefix("file:"));
+            local.map(PathBuf::from).ok_or(missing)
+        })
     }
 }
 
@@ -236,8 +273,8 @@ impl PackageManager for Dnf {
         &["fedora", "rhel", "centos"]
     }
 
-    fn owns(&self, context: &Context, program: &Path) -> bool {
-        rpm::owns(context, program)
+    fn owner(&self, context: &Context, program: &Path) -> Option<String> {
+        rpm::owner(context, program)
     }
 
     fn installed_names(&self, context: &Context) -> Result<Vec<String>, Failure> {
@@ -252,7 +289,7 @@ impl PackageManager for Dnf {
         self.query(context, self.unrestricted(), names)
     }
 
-    fn cached(&self, name: &str, version: &str) -> Option<PathBuf> {
+    fn cached(&self, _: &Context, name: &str, version: &str) -> Option<PathBuf> {
         cache::find(&self.caches(), &format!("{name}-{version}."), ".rpm")
     }
 
@@ -302,7 +339,7 @@ impl PackageManager for Dnf {
 
     fn download(&self, context: &Context, order: &Order) -> Result<Option<Change>, Failure> {
         rpm::check_downgrade(order)?;
-        let is_cached = |name: &str, version: &str| self.cached(name, version).is_some();
+        let is_cached = |name: &str, version: &str| self.cached(context, name, version).is_some();
         let was_cached = order.packages.iter().all(|one| is_cached(&one.name, &one.version));
         let words = self.arguments(order, context.check, true);
         let output = self.run(context, order.lock_timeout, &words)?;
@@ -312,6 +349,7 @@ impl PackageManager for Dnf {
 
     fn install(&self, context: &Context, order: &Order) -> Result<Change, Failure> {
         rpm::check_downgrade(order)?;
+        let needs_kubelet = self.needs_kubelet(context, order)?;
         let words = self.arguments(order, context.check, false);
         if context.check {
             return change(
@@ -330,10 +368,18 @@ impl PackageManager for Dnf {
             release: &format!("{program} --quiet versionlock delete"),
             held: &held,
             new: order.hold,
+            removed: order.replaced,
             lock_timeout: 0,
             environment: &rpm::ENGLISH,
         };
-        let command = [vec![program.clone()], words].concat();
+        // The kubelet follows when the node is drained, and the dependency is then met again.
+        let command = if needs_kubelet {
+            self.download(context, order)?;
+            let files = order.packages.iter().map(|package| self.file(context, package));
+            rpm::without_dependencies(&files.collect::<Result<Vec<_>, _>>()?, order.replaced)
+        } else {
+            [vec![program.clone()], words].concat()
+        };
         let output = rpm::run_when_free(order.lock_timeout, || transaction.run(context, &command))?;
         change(context, "install", order, output)
     }
@@ -379,9 +425,10 @@ impl PackageManager for Dnf {
         &self,
         context: &Context,
         package: &Package,
+        program: &str,
         directory: &Path,
     ) -> Result<PathBuf, Failure> {
-        rpm::unpack(context, &cache::file(self, package)?, package, directory)
+        rpm::unpack(context, &self.file(context, package)?, package, program, directory)
     }
 
     fn source_files(&self, context: &Context) -> Vec<PathBuf> {

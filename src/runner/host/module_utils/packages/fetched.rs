@@ -6,8 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use super::{
-    Available, Change, Installed, MANAGERS, Manual, Order, Package, PackageManager, Source, cache,
-    owner_of_kubelet, programs,
+    Available, Change, Installed, MANAGERS, Manual, Names, Order, Package, PackageManager, Source,
+    cache, owner_of_kubelet, programs,
 };
 use crate::module_utils::files::cannot;
 use crate::module_utils::programs::Programs;
@@ -40,8 +40,12 @@ impl PackageManager for Fetched {
         false
     }
 
-    fn owns(&self, _: &Context, _: &Path) -> bool {
-        false
+    fn owner(&self, _: &Context, _: &Path) -> Option<String> {
+        None
+    }
+
+    fn names(&self, context: &Context) -> Result<Names, Failure> {
+        owner_of_kubelet(context).map_or(Ok(Names::new()), |owner| owner.names(context))
     }
 
     /// The programs outrank the record of the package manager: the tasks may have copied others over its files.
@@ -64,7 +68,7 @@ impl PackageManager for Fetched {
     fn available(&self, context: &Context, names: &[String]) -> Result<Available, Failure> {
         if let Some(version) = context.programs.wanted
             && let Some(name) =
-                names.iter().find(|name| self.cached(name, &version.to_string()).is_none())
+                names.iter().find(|name| self.cached(context, name, &version.to_string()).is_none())
         {
             return Err(Failure::new(format!(
                 "your tasks for the packages have not fetched {name} to {DIRECTORY}/{version}"
@@ -74,13 +78,18 @@ impl PackageManager for Fetched {
     }
 
     /// Finds a package or a plain program, also one that the tasks have let a package manager download.
-    fn cached(&self, name: &str, version: &str) -> Option<PathBuf> {
+    fn cached(&self, context: &Context, program: &str, version: &str) -> Option<PathBuf> {
+        let name = &match owner_of_kubelet(context) {
+            Some(owner) => owner.name_at(context, program, version).ok()?,
+            None => program.to_owned(),
+        };
         let version = Version::parse(version)?;
         let own = format!("{DIRECTORY}/{version}");
         let caches: Vec<_> = MANAGERS.iter().map(|manager| manager.manual().cache).collect();
 
-        Some(Path::new(&own).join(name))
+        Some(Path::new(&own).join(program))
             .filter(|program| program.is_file())
+            .or_else(|| cache::find(&[&own], &format!("{name}-{version}-"), ".rpm"))
             .or_else(|| [".deb", ".rpm"].iter().find_map(|end| cache::find(&[&own], name, end)))
             .or_else(|| cache::find(&caches, &format!("{name}_{version}-"), ".deb"))
             .or_else(|| cache::find(&caches, &format!("{name}-{version}-"), ".rpm"))
@@ -90,18 +99,19 @@ impl PackageManager for Fetched {
         &self,
         context: &Context,
         package: &Package,
+        program: &str,
         directory: &Path,
     ) -> Result<PathBuf, Failure> {
-        let file = cache::file(self, package)?;
+        let file = cache::file(context, self, package)?;
         match file.extension().and_then(|extension| extension.to_str()) {
             Some("deb") => {
                 let unpack =
                     commands::command(context, "dpkg-deb")?.arg("-x").arg(&file).arg(directory);
-                cache::unpacked(&unpack.run()?, package, directory)
+                cache::unpacked(&unpack.run()?, package, program, directory)
             }
-            Some("rpm") => super::rpm::unpack(context, &file, package, directory),
+            Some("rpm") => super::rpm::unpack(context, &file, package, program, directory),
             _ => {
-                let program = directory.join(&package.name);
+                let program = directory.join(program);
                 fs::copy(&file, &program)
                     .and_then(|_| fs::set_permissions(&program, fs::Permissions::from_mode(0o755)))
                     .map_err(|error| cannot("copy", &file, &error))?;

@@ -14,8 +14,11 @@ mod dnf;
 pub mod fetched;
 mod former;
 mod keys;
+pub mod names;
+mod order;
 mod programs;
 mod reboot;
+mod renamed;
 mod request;
 mod rpm;
 mod sources;
@@ -36,6 +39,8 @@ pub use cache::{Contents, is_package};
 pub use dnf::Dnf;
 pub use former::Former;
 pub use keys::{Expiry, Keyring};
+pub use names::Names;
+pub use order::Order;
 pub use reboot::is_reboot_required;
 pub use request::{Request, State};
 pub use sources::{Address, Source};
@@ -57,7 +62,8 @@ pub type Available = BTreeMap<String, Vec<String>>;
 
 /// A way to install programs on a host.
 ///
-/// Names are those of packages, which for Kubernetes are also those of the programs: `kubeadm`, `kubelet`, `kubectl`.
+/// Names are those of packages. The manager that [`of_kubelet`] returns takes those of the programs instead: `kubeadm`,
+/// `kubelet` and `kubectl`, whatever their packages are called.
 /// Versions are strings of the manager (`1.34.2-1.1`); callers compare them with patterns, or with `Version::parse`.
 /// Methods without a default have to be implemented by every manager. Only `set_held`, `refresh`, `download`, `prepare`,
 /// `install`, `recover` and `store_keys` change the host; in check mode, `download`, `prepare` and `install` only find out whether they
@@ -78,8 +84,23 @@ pub trait PackageManager: Sync {
         &[]
     }
 
+    /// Returns the package with which it has installed this program.
+    fn owner(&self, context: &Context, program: &Path) -> Option<String>;
+
     /// Returns whether it has installed this program.
-    fn owns(&self, context: &Context, program: &Path) -> bool;
+    fn owns(&self, context: &Context, program: &Path) -> bool {
+        self.owner(context, program).is_some()
+    }
+
+    /// Returns those installed packages of Kubernetes that have other names than their programs.
+    fn names(&self, _: &Context) -> Result<Names, Failure> {
+        Ok(Names::new())
+    }
+
+    /// Returns the package with a version of a program of Kubernetes.
+    fn name_at(&self, _: &Context, program: &str, _version: &str) -> Result<String, Failure> {
+        Ok(program.to_owned())
+    }
 
     /// Returns the versions of those packages that are installed.
     fn installed(&self, context: &Context, names: &[String]) -> Result<Installed, Failure>;
@@ -94,7 +115,7 @@ pub trait PackageManager: Sync {
     fn available(&self, context: &Context, names: &[String]) -> Result<Available, Failure>;
 
     /// Returns the file of a version that was downloaded or kept, which can be installed without a repository.
-    fn cached(&self, name: &str, version: &str) -> Option<PathBuf>;
+    fn cached(&self, context: &Context, name: &str, version: &str) -> Option<PathBuf>;
 
     /// Returns the directories below which it stores downloaded packages.
     fn caches(&self) -> Vec<&'static str> {
@@ -191,8 +212,14 @@ pub trait PackageManager: Sync {
         Vec::new()
     }
 
-    /// Returns the program of a downloaded package of Kubernetes, without installing it. It is unpacked to `directory`.
-    fn unpack(&self, _: &Context, package: &Package, _: &Path) -> Result<PathBuf, Failure> {
+    /// Returns a program of a downloaded package of Kubernetes, without installing it. It is unpacked to the directory.
+    fn unpack(
+        &self,
+        _: &Context,
+        package: &Package,
+        _program: &str,
+        _: &Path,
+    ) -> Result<PathBuf, Failure> {
         Err(Failure::new(format!("cannot unpack {}: {} cannot do that", package.name, self.name())))
     }
 
@@ -259,7 +286,7 @@ impl<'a> KeyQuery<'a> {
 pub struct Manual {
     /// Updates all packages that are not held.
     pub update: &'static str,
-    /// Instruction that holds Kubernetes' packages.
+    /// Instruction that holds Kubernetes' packages, with their usual names.
     pub hold: &'static str,
     /// Reports what [`PackageManager::problem`] returns, and the instruction that fixes it.
     pub problem: &'static str,
@@ -274,18 +301,15 @@ pub struct Manual {
     pub repository: &'static str,
 }
 
-/// Packages to download or to install.
-#[derive(Debug)]
-pub struct Order<'a> {
-    pub packages: &'a [Package],
-    /// Packages that are held now.
-    pub held: &'a [String],
-    /// Packages to hold after a success, in addition to those that are held now.
-    pub hold: &'a [String],
-    /// Install older versions than the installed ones. Otherwise, that is a failure.
-    pub allow_downgrade: bool,
-    /// Seconds to wait while another process uses the package manager.
-    pub lock_timeout: u64,
+impl Manual {
+    /// Returns the instruction that holds Kubernetes' packages, if some of them have these other names.
+    pub fn hold_with(&self, other: &Names) -> String {
+        let all = names::complete(other);
+        self.hold.replace(
+            &KUBERNETES.join(" "),
+            &KUBERNETES.map(|program| all[program].as_str()).join(" "),
+        )
+    }
 }
 
 /// An update of the whole host.
@@ -335,10 +359,22 @@ pub fn of_kubelet(context: &Context) -> Option<&'static dyn PackageManager> {
 /// Returns the package manager that has installed the kubelet. On a host without a kubelet, that of the distribution.
 pub fn owner_of_kubelet(context: &Context) -> Option<&'static dyn PackageManager> {
     let own = of_host(context);
-    let kubelet = kubelet_of_unit(context).or_else(|| commands::find(context, "kubelet"));
-    let Some(kubelet) = kubelet else { return own };
     let mut managers = own.into_iter().chain(MANAGERS.iter().copied());
-    managers.find(|manager| manager.owns(context, &kubelet)).or(own)
+    let owner = path_of(context, "kubelet")
+        .and_then(|kubelet| managers.find(|manager| manager.owns(context, &kubelet)));
+    owner.or(own).map(|manager| renamed::by_program(context, manager))
+}
+
+/// Returns the installed package of each program of Kubernetes; for one without a package, its own name.
+pub fn installed_names(context: &Context) -> Result<Names, Failure> {
+    let other = owner_of_kubelet(context).map(|manager| manager.names(context)).transpose()?;
+    Ok(names::complete(&other.unwrap_or_default()))
+}
+
+/// Returns the file of a program of Kubernetes. The kubelet is the one that its unit starts.
+fn path_of(context: &Context, program: &str) -> Option<PathBuf> {
+    let of_unit = (program == "kubelet").then(|| kubelet_of_unit(context)).flatten();
+    of_unit.or_else(|| commands::find(context, program))
 }
 
 /// Returns the package manager with this name.

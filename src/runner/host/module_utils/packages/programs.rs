@@ -38,8 +38,8 @@ impl PackageManager for PlainPrograms {
     }
 
     /// The package managers are asked before.
-    fn owns(&self, context: &Context, _: &Path) -> bool {
-        Programs::find(context).is_some()
+    fn owner(&self, context: &Context, _: &Path) -> Option<String> {
+        Programs::find(context).map(|_| programs::NAME.to_owned())
     }
 
     fn installed(&self, context: &Context, names: &[String]) -> Result<Installed, Failure> {
@@ -72,7 +72,7 @@ impl PackageManager for PlainPrograms {
     }
 
     /// `available` also has the stored versions.
-    fn cached(&self, _: &str, _: &str) -> Option<PathBuf> {
+    fn cached(&self, _: &Context, _: &str, _: &str) -> Option<PathBuf> {
         None
     }
 
@@ -80,8 +80,14 @@ impl PackageManager for PlainPrograms {
         vec![context.programs.directory.clone()]
     }
 
-    fn unpack(&self, context: &Context, package: &Package, _: &Path) -> Result<PathBuf, Failure> {
-        Ok(context.programs.path(&package.name, version(package)?))
+    fn unpack(
+        &self,
+        context: &Context,
+        package: &Package,
+        program: &str,
+        _: &Path,
+    ) -> Result<PathBuf, Failure> {
+        Ok(context.programs.path(program, version(package)?))
     }
 
     fn has_repositories(&self) -> bool {

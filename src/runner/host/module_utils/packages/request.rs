@@ -4,10 +4,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::{
-    Available, Change, Contents, Installed, Order, Package, PackageManager, PlannedChange,
-};
-use crate::module_utils::{Context, Failure, Milestone, Outcome, glob, hinted};
+use super::{Change, Contents, Installed, Order, Package, PackageManager, PlannedChange};
+use crate::module_utils::{Context, Diff, Failure, Milestone, Outcome, glob, hinted};
 
 /// Packages, and the state that they are to have.
 pub struct Request<'a> {
@@ -57,6 +55,7 @@ impl Request<'_> {
             }
             State::Held | State::Unheld => Vec::new(),
         };
+        let diff = self.diff(context, manager, &packages)?;
         let cache = Contents::read(manager);
         let change = self.change(context, manager, &packages, &held)?;
         let versions: Installed =
@@ -71,6 +70,7 @@ impl Request<'_> {
             _ => (before.clone(), held),
         };
         let mut outcome = Outcome::changed(change.is_some()).with_proofs(cache.downloads());
+        outcome.diff.extend(diff);
         if !context.check {
             outcome = outcome.with_milestones(Milestone::packages(&before, &after));
         }
@@ -82,6 +82,28 @@ impl Request<'_> {
             outcome = note.into_iter().fold(outcome, |outcome, note| outcome.with("msg", note));
         }
         Ok(outcome.with("before", json!(before)).with("after", json!(after)).with("held", held))
+    }
+
+    /// Returns the names and versions before and after the installation of these packages, if the task shows differences.
+    pub fn diff(
+        &self,
+        context: &Context,
+        manager: &dyn PackageManager,
+        packages: &[Package],
+    ) -> Result<Option<Diff>, Failure> {
+        if !context.diff || self.state != State::Installed || packages.is_empty() {
+            return Ok(None);
+        }
+        let line = |name: &str, version: &str| {
+            manager.name_at(context, name, version).map(|package| format!("{package} {version}\n"))
+        };
+
+        let (mut before, mut after) = (String::new(), String::new());
+        for Package { name, version, installed, .. } in packages {
+            before.extend(installed.as_deref().map(|version| line(name, version)).transpose()?);
+            after += &line(name, version)?;
+        }
+        Ok(Some(Diff::of("packages".to_owned(), before, after)))
     }
 
     /// Returns `None` if nothing has to change.
@@ -102,6 +124,7 @@ impl Request<'_> {
             hold: &if self.hold && manager.can_hold() { select(false) } else { Vec::new() },
             allow_downgrade: self.allow_downgrade,
             lock_timeout: self.lock_timeout,
+            ..Order::default()
         };
         let (names, hold) = match self.state {
             State::Downloaded | State::Prepared if packages.is_empty() => return Ok(None),
@@ -152,11 +175,15 @@ impl Request<'_> {
         let available = manager.available(context, &names)?;
         let package = |name: String| {
             let version = available.get(&name).and_then(|all| all.iter().find(|one| fits(one)));
-            let file = if version.is_none() { manager.cached(&name, pattern) } else { None };
+            let file =
+                if version.is_none() { manager.cached(context, &name, pattern) } else { None };
             let version = match (version, &file) {
                 (Some(version), _) => version.clone(),
                 (None, Some(_)) => pattern.to_owned(),
-                (None, None) => return Err(no_match(&name, pattern, &available)),
+                (None, None) => {
+                    let package = manager.name_at(context, &name, pattern)?;
+                    return Err(no_match(&package, pattern, available.get(&name)));
+                }
             };
             Ok(Package { installed: before.get(&name).cloned(), name, version, file })
         };
@@ -177,8 +204,8 @@ fn has_changed(context: &Context, manager: &dyn PackageManager, packages: &[Pack
     })
 }
 
-fn no_match(name: &str, pattern: &str, available: &Available) -> Failure {
-    let versions = match available.get(name).map(Vec::as_slice) {
+fn no_match(name: &str, pattern: &str, available: Option<&Vec<String>>) -> Failure {
+    let versions = match available.map(Vec::as_slice) {
         None | Some([]) => "the repositories do not have the package".to_owned(),
         Some(versions) => format!("available versions: {}", versions.join(", ")),
     };
@@ -200,7 +227,7 @@ mod tests {
     use std::sync::Mutex;
 
     use super::*;
-    use crate::module_utils::packages::{Manual, Source};
+    use crate::module_utils::packages::{Available, Manual, Source};
 
     /// A package manager with kubeadm 1.20.2 installed, and two later versions available.
     #[derive(Default)]
@@ -222,8 +249,8 @@ mod tests {
             true
         }
 
-        fn owns(&self, _: &Context, _: &Path) -> bool {
-            true
+        fn owner(&self, _: &Context, _: &Path) -> Option<String> {
+            None
         }
 
         fn installed(&self, _: &Context, names: &[String]) -> Result<Installed, Failure> {
@@ -237,7 +264,7 @@ mod tests {
             Ok(names.iter().map(|name| (name.clone(), versions.clone())).collect())
         }
 
-        fn cached(&self, _: &str, version: &str) -> Option<PathBuf> {
+        fn cached(&self, _: &Context, _: &str, version: &str) -> Option<PathBuf> {
             (version == "1.19.0-00").then(|| PathBuf::from("/cache/kubeadm.deb"))
         }
 

@@ -49,6 +49,8 @@ pub(super) struct Transaction<'a> {
     pub held: &'a [String],
     /// Packages to hold after a success, in addition.
     pub new: &'a [String],
+    /// Held packages that the installation removes.
+    pub removed: &'a [String],
     pub lock_timeout: u64,
     pub environment: &'a [(&'a str, &'a str)],
 }
@@ -60,12 +62,14 @@ impl Transaction<'_> {
         if !self.held.is_empty() {
             write_marker(&marker, self.held)?;
         }
+        let mut wanted = [self.held, self.new].concat();
+        wanted.retain(|name| !self.removed.contains(name));
         let mut script = Process::shell(SCRIPT)
             .in_context(context)
             .uninterrupted()
             .args(["install-held", &marker.to_string_lossy(), &self.lock_timeout.to_string()])
             .args([self.hold, self.release])
-            .args([[self.held, self.new].concat().join(" "), self.held.join(" ")])
+            .args([wanted.join(" "), self.held.join(" ")])
             .args(command);
         for (name, value) in self.environment {
             script = script.env(*name, *value);
@@ -122,6 +126,7 @@ mod tests {
             release: "apt-mark unhold",
             held: &["kubelet".to_owned()],
             new: &["kubeadm".to_owned()],
+            removed: &[],
             lock_timeout: 0,
             environment: &[],
         };

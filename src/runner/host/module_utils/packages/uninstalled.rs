@@ -57,13 +57,13 @@ impl Program<'_> {
 
     /// Also fails for the rest of an interrupted download.
     fn unpack_cached(&self, context: &Context, package: &Package) -> Result<PathBuf, Failure> {
-        cache::file(self.manager, package)?;
+        cache::file(context, self.manager, package)?;
         self.unpack(context, package)
     }
 
     fn unpack(&self, context: &Context, package: &Package) -> Result<PathBuf, Failure> {
         let directory = self.directory.join(self.name);
         fs::create_dir_all(&directory).map_err(|error| cannot("create", &directory, &error))?;
-        self.manager.unpack(context, package, &directory)
+        self.manager.unpack(context, package, self.name, &directory)
     }
 }

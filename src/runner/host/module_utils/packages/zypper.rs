@@ -133,7 +133,8 @@ fn arguments(order: &Order, check: bool, download: bool) -> Vec<String> {
     ];
     let options = options.into_iter().filter(|(_, wanted)| *wanted);
     let options = options.map(|(option, _)| option.to_owned());
-    options.chain(rpm::arguments(order.packages, "=")).collect()
+    let removals = order.replaced.iter().map(|name| format!("!{name}"));
+    options.chain(rpm::arguments(order.packages, "=")).chain(removals).collect()
 }
 
 impl PackageManager for Zypper {
@@ -162,8 +163,8 @@ impl PackageManager for Zypper {
         &["suse", "opensuse", "sles"]
     }
 
-    fn owns(&self, context: &Context, program: &Path) -> bool {
-        rpm::owns(context, program)
+    fn owner(&self, context: &Context, program: &Path) -> Option<String> {
+        rpm::owner(context, program)
     }
 
     fn installed_names(&self, context: &Context) -> Result<Vec<String>, Failure> {
@@ -178,7 +179,7 @@ impl PackageManager for Zypper {
         search(context, Vec::new(), names)
     }
 
-    fn cached(&self, name: &str, version: &str) -> Option<PathBuf> {
+    fn cached(&self, _: &Context, name: &str, version: &str) -> Option<PathBuf> {
         cache::find(&[self.manual().cache], &format!("{name}-{version}."), ".rpm")
     }
 
@@ -218,7 +219,7 @@ impl PackageManager for Zypper {
     }
 
     fn download(&self, context: &Context, order: &Order) -> Result<Option<Change>, Failure> {
-        let is_cached = |name: &str, version: &str| self.cached(name, version).is_some();
+        let is_cached = |name: &str, version: &str| self.cached(context, name, version).is_some();
         let was_cached = order.packages.iter().all(|one| is_cached(&one.name, &one.version));
         let change = change(context, &Order { hold: &[], ..*order }, true)?;
         Ok((!was_cached).then_some(change))
@@ -294,9 +295,10 @@ impl PackageManager for Zypper {
         &self,
         context: &Context,
         package: &Package,
+        program: &str,
         directory: &Path,
     ) -> Result<PathBuf, Failure> {
-        rpm::unpack(context, &cache::file(self, package)?, package, directory)
+        rpm::unpack(context, &cache::file(context, self, package)?, package, program, directory)
     }
 
     fn source_files(&self, _: &Context) -> Vec<PathBuf> {
@@ -335,6 +337,7 @@ fn change(context: &Context, order: &Order, download: bool) -> Result<Change, Fa
         release: &format!("{program} --non-interactive removelock"),
         held: order.held,
         new: order.hold,
+        removed: order.replaced,
         lock_timeout: order.lock_timeout,
         environment: &rpm::ENGLISH,
     };

@@ -44,8 +44,8 @@ impl PackageManager for Apt {
         &["debian", "ubuntu"]
     }
 
-    fn owns(&self, context: &Context, program: &Path) -> bool {
-        program_paths(program).iter().any(|path| dpkg::owns(context, path))
+    fn owner(&self, context: &Context, program: &Path) -> Option<String> {
+        program_paths(program).iter().find_map(|path| dpkg::owner(context, path))
     }
 
     fn installed_names(&self, context: &Context) -> Result<Vec<String>, Failure> {
@@ -60,7 +60,7 @@ impl PackageManager for Apt {
         dpkg::available_with(context, &[], names)
     }
 
-    fn cached(&self, name: &str, version: &str) -> Option<PathBuf> {
+    fn cached(&self, _: &Context, name: &str, version: &str) -> Option<PathBuf> {
         // apt encodes the colon after an epoch.
         let start = format!("{name}_{}_", version.replace(':', "%3a"));
         cache::find(&[self.manual().cache], &start, ".deb")
@@ -97,10 +97,11 @@ impl PackageManager for Apt {
 
     fn download(&self, context: &Context, order: &Order) -> Result<Option<Change>, Failure> {
         let from_repositories = order.packages.iter().filter(|package| package.file.is_none());
-        let words: Vec<_> = from_repositories.map(word).collect();
+        let mut words: Vec<_> = from_repositories.map(word).collect();
         if words.is_empty() {
             return Ok(None);
         }
+        words.extend(removals(order));
         let run = |option: &str| {
             let command =
                 || dpkg::apt_get(context).args(["install", option]).args(flags(order)).args(&words);
@@ -166,11 +167,12 @@ impl PackageManager for Apt {
         &self,
         context: &Context,
         package: &Package,
+        program: &str,
         directory: &Path,
     ) -> Result<PathBuf, Failure> {
         let file = archive(context, package, directory)?;
         let unpack = commands::command(context, "dpkg-deb")?.arg("-x").arg(file).arg(directory);
-        cache::unpacked(&unpack.run()?, package, directory)
+        cache::unpacked(&unpack.run()?, package, program, directory)
     }
 
     fn source_files(&self, context: &Context) -> Vec<PathBuf> {
@@ -213,10 +215,12 @@ impl PackageManager for Apt {
 
 /// Unholds, installs and holds the packages in one transaction.
 fn install_with_apt(context: &Context, order: &Order) -> Result<Change, Failure> {
-    let words: Vec<_> = order.packages.iter().map(word).collect();
+    let words = words(order);
     // Finds out whether apt rejects the change before anything is unheld.
     let simulated = simulate(context, order, &words)?;
     let planned = dpkg::planned_changes(&simulated);
+    order.check_kubelet(planned.iter().map(|change| &change.name))?;
+    order.check_removals(&planned)?;
     if context.check {
         return Ok(Change { planned, stdout: simulated, ..Change::default() });
     }
@@ -238,6 +242,7 @@ fn transaction<'a>(order: &Order<'a>) -> Transaction<'a> {
         release: "apt-mark unhold",
         held: order.held,
         new: order.hold,
+        removed: order.replaced,
         lock_timeout: order.lock_timeout,
         environment: &dpkg::ENVIRONMENT,
     }
@@ -246,7 +251,7 @@ fn transaction<'a>(order: &Order<'a>) -> Transaction<'a> {
 /// Returns the file of a downloaded package, in the cache or copied to `directory`.
 fn archive(context: &Context, package: &Package, directory: &Path) -> Result<PathBuf, Failure> {
     // Packages of a repository on this host are not copied to the cache.
-    cache::file(&Apt, package).or_else(|missing| {
+    cache::file(context, &Apt, package).or_else(|missing| {
         let download = dpkg::apt_get(context).arg("download").arg(word(package));
         download.cwd(directory).run()?;
         let start = format!("{}_", package.name);
@@ -260,6 +265,14 @@ fn word(package: &Package) -> String {
         Some(file) => file.display().to_string(),
         None => format!("{}={}", package.name, package.version),
     }
+}
+
+fn words(order: &Order) -> Vec<String> {
+    order.packages.iter().map(word).chain(removals(order)).collect()
+}
+
+fn removals<'a>(order: &Order<'a>) -> impl Iterator<Item = String> + 'a {
+    order.replaced.iter().map(|name| format!("{name}-"))
 }
 
 fn flags(order: &Order) -> Vec<&'static str> {

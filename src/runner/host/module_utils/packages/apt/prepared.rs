@@ -7,7 +7,7 @@ use std::fs;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use super::{Apt, archive, simulate, uncompressed, word};
+use super::{Apt, archive, simulate, uncompressed, words};
 use crate::module_utils::files::cannot;
 use crate::module_utils::packages::transaction::Transaction;
 use crate::module_utils::packages::{Change, Order, Package, PackageManager};
@@ -26,8 +26,7 @@ pub(super) fn prepare(context: &Context, order: &Order) -> Result<Option<Change>
         return Ok(None);
     }
     let downloaded = Apt.download(context, order)?;
-    let words: Vec<_> = order.packages.iter().map(word).collect();
-    let simulated = simulate(context, order, &words)?;
+    let simulated = simulate(context, order, &words(order))?;
     let is_alone =
         dpkg::planned_changes(&simulated).len() == 1 && !dpkg::has_unfinished(&simulated);
     let ([package], true) = (order.packages, is_alone) else { return Ok(downloaded) };

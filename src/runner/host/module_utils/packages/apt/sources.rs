@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::keys;
+use super::{Apt, keys};
 use crate::module_utils::files::cannot;
 use crate::module_utils::packages::sources::{files_in, with_minor};
-use crate::module_utils::packages::{Address, Available, KUBERNETES, KeyQuery, Source};
+use crate::module_utils::packages::{Address, Available, KUBERNETES, KeyQuery, Source, names};
 use crate::module_utils::{Context, Failure, commands, dpkg};
 
 /// Returns the files with repositories of Kubernetes' packages, the keys that they refer to, and the priorities of
@@ -41,8 +41,9 @@ fn keys(text: &str) -> Vec<PathBuf> {
 
 /// Returns the addresses of the repositories from which apt installs Kubernetes' packages.
 pub(super) fn addresses(context: &Context) -> BTreeSet<String> {
+    let names = names::candidates(context, &Apt, &KUBERNETES);
     let policy = commands::command(context, "apt-cache")
-        .and_then(|apt_cache| apt_cache.arg("policy").args(KUBERNETES).run());
+        .and_then(|apt_cache| apt_cache.arg("policy").args(names).run());
     parse_policy(&policy.map(|output| output.stdout).unwrap_or_default())
 }
 

@@ -40,13 +40,21 @@ pub(super) fn installed_names(context: &Context) -> Result<Vec<String>, Failure>
     Ok(listing.stdout.lines().map(str::to_owned).collect())
 }
 
-/// Returns whether a package has installed the program.
-pub(super) fn owns(context: &Context, program: &Path) -> bool {
-    program_paths(program).iter().any(|path| {
-        let query =
-            commands::command(context, "rpm").and_then(|rpm| rpm.arg("-qf").arg(path).run());
-        query.is_ok_and(|output| output.success())
+/// Returns the package that has installed the program.
+pub(super) fn owner(context: &Context, program: &Path) -> Option<String> {
+    program_paths(program).iter().find_map(|path| {
+        let query = commands::command(context, "rpm").ok()?.args(["-qf", "--qf", "%{NAME}\n"]);
+        let output = query.arg(path).run().ok().filter(Output::success)?;
+        Some(output.stdout.lines().next().unwrap_or_default().to_owned())
     })
+}
+
+/// Returns the command that installs these files in place of other packages, whatever they depend on.
+pub(super) fn without_dependencies(files: &[PathBuf], replaced: &[String]) -> Vec<String> {
+    let script = "old=$1; shift; rpm -U --nodeps --replacefiles --oldpackage \"$@\" && \
+                  { [ -z \"$old\" ] || rpm -e --nodeps $old; }";
+    let files = files.iter().map(|file| file.display().to_string());
+    words(&["sh", "-c", script, "rpm", &replaced.join(" ")]).into_iter().chain(files).collect()
 }
 
 /// Runs a process again until no other one uses the package manager, or the time is up.
@@ -112,6 +120,7 @@ pub(super) fn unpack(
     context: &Context,
     file: &Path,
     package: &Package,
+    program: &str,
     directory: &Path,
 ) -> Result<PathBuf, Failure> {
     let archive = directory.join("package.cpio");
@@ -119,24 +128,23 @@ pub(super) fn unpack(
     let output = convert.arg(file).arg(&archive).run()?;
 
     if output.success() {
-        let name = format!("usr/bin/{}", package.name);
         let extracted =
-            File::open(&archive).and_then(|file| extract(BufReader::new(file), &name, directory));
+            File::open(&archive).and_then(|file| extract(BufReader::new(file), program, directory));
         extracted.map_err(|error| cannot("unpack", file, &error))?;
     }
     let _ = fs::remove_file(archive);
-    cache::unpacked(&output, package, directory)
+    cache::unpacked(&output, package, program, directory)
 }
 
-/// Writes a program in a cpio archive to its path below a directory, if the archive has it.
+/// Writes a program in a cpio archive to `usr/bin` below a directory, if the archive has it.
 fn extract(mut archive: impl io::Read, name: &str, directory: &Path) -> io::Result<()> {
     loop {
         let mut entry = cpio::NewcReader::new(archive)?;
         if entry.entry().is_trailer() {
             return Ok(());
         }
-        if entry.entry().name().trim_start_matches(['.', '/']) == name {
-            let path = directory.join(name);
+        if cache::is_program(Path::new(entry.entry().name()), name) {
+            let path = directory.join("usr/bin").join(name);
             fs::create_dir_all(path.parent().unwrap_or(directory))?;
             let mut file =
                 File::options().write(true).create(true).truncate(true).mode(0o755).open(path)?;
@@ -210,10 +218,8 @@ mod tests {
         };
         let order = |allow_downgrade| Order {
             packages: std::slice::from_ref(&package),
-            held: &[],
-            hold: &[],
             allow_downgrade,
-            lock_timeout: 0,
+            ..Order::default()
         };
         assert_eq!(check_downgrade(&order(true)), Ok(()));
         let message = check_downgrade(&order(false)).expect_err("older").msg;
@@ -229,7 +235,7 @@ mod tests {
         let archive = cpio::write_cpio(entries.into_iter(), Vec::new()).expect("an archive");
         let directory = tempfile::tempdir().expect("create temporary directory");
 
-        extract(archive.as_slice(), "usr/bin/kubeadm", directory.path()).expect("extract");
+        extract(archive.as_slice(), "kubeadm", directory.path()).expect("extract");
 
         let program = fs::read_to_string(directory.path().join("usr/bin/kubeadm"));
         assert_eq!(program.expect("a file"), "program");
