@@ -5,6 +5,9 @@
   block:
     - name: Run your own tasks before the node is uncordoned
       include_tasks: "{{ 'optional-hook.yml' if kup.node.is_repair else kup.hook }}"
+
+    - name: Run the handlers that the hook has notified
+      meta: flush_handlers
   rescue:
     - name: Keep the node cordoned
       node_test: {state: failed, reason: the hook before_uncordon has not completed}

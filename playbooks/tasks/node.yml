@@ -63,6 +63,10 @@
 
         - import_tasks: "{{ node_steps }}"
 
+        # At the end of the batch, they would restart a service on a node that is tested and in service.
+        - name: Run the handlers that the steps have notified
+          meta: flush_handlers
+
         - name: Record that the steps on the node are done
           node_test: {state: due}
           when: kup.node.has_drain
