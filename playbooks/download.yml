@@ -65,11 +65,11 @@
             kup_is_ignored: "{{ kubeadm_ignore_preflight_errors | map('lower') | intersect(['all', 'imagepull']) | length > 0 }}"
           when: kup.node.images | length > 0
 
-        # With tags, it is left to trial.yml.
+        # With tags, it is left to trial.yml. Without that playbook, there is no trial.
         - name: Begin the trial
           include_tasks: tasks/trial.yml
           when:
-            - trial and kup_is_followed_by_trial | default(false) and 'all' in ansible_run_tags
+            - trial and kup.steps.trial and kup.trial is none and 'all' in ansible_run_tags
             - kup.node.is_first_control_plane
           tags: [trial, upgrade-cp]
 

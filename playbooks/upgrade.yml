@@ -15,7 +15,6 @@
   tags: backup
 
 - import_playbook: download.yml
-  vars: {kup_is_followed_by_trial: true}
   tags: download
 
 - import_playbook: trial.yml

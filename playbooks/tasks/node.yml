@@ -33,7 +33,7 @@
 - name: Measure what works on the node
   node_test: {state: measured}
   register: kup_measured
-  when: not ansible_check_mode and kup.node.has_drain
+  when: not ansible_check_mode and kup.node.has_drain and kup.steps.node_test
 
 - block:
     - name: Drain the node

@@ -9,7 +9,7 @@
     kubelets: "{{ kup.upgrades_kubelets }}"
     kubelet_steps: "{{ 'every' if rollback_automatically else kubelets }}"
     stops: true
-    patches_etcd: true
+    patches_etcd: "{{ kup.steps.etcd_patch }}"
     stepwise: "{{ kup.only_asks }}"
     settle: "{{ 0 if kup.only_asks else precheck_settle }}"
   register: precheck

@@ -134,9 +134,9 @@ pub(super) fn execute(
             .as_ref()
             .and_then(|copy| copy.text(packages::STEPS).and(copy.text(packages::FILE)));
         let has_own_packages = packages::configure(&mut settings, text);
-        let is_rehearsal = copy.as_ref().is_some_and(Copy::is_rehearsal);
-        let supervisor =
-            files.map(|files| Arc::new(RunSupervisor::new(files, has_own_packages, is_rehearsal)));
+        let supervisor = files
+            .zip(copy.as_ref())
+            .map(|(files, copy)| Arc::new(RunSupervisor::new(files, copy, has_own_packages)));
         settings.supervisor = supervisor.clone().map(|supervisor| supervisor as _);
         let mut prepared = engine::Prepared::load(&options.playbooks, settings, extra)?;
         upgrade::settings::check(&mut prepared, copy.as_ref())?;
@@ -151,7 +151,7 @@ pub(super) fn execute(
             files.retain(|path| !builtin::contains(path) && copy.is_unrelated(path));
             prepared.settings.unrelated_playbooks = files;
         }
-        Ok((config, prepared, supervisor, is_rehearsal))
+        Ok((config, prepared, supervisor, copy.as_ref().is_some_and(Copy::is_rehearsal)))
     });
     let (config, mut prepared, supervisor, is_rehearsal) = match loaded {
         Ok(loaded) => loaded,

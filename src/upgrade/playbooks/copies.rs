@@ -191,6 +191,17 @@ impl Copy {
         self.surveyed_files().find(|file| file.path.ends_with(name)).map(|file| &*file.text)
     }
 
+    /// Returns the tasks of a built-in file and of the files that it uses, as the run has them; `None` without that file.
+    pub(super) fn tasks_of(&self, name: &str) -> Option<Vec<&Task>> {
+        self.playbooks.iter().find_map(|Playbook(survey)| {
+            let file = survey.files.iter().find(|file| originals(file).any(|own| own == name))?;
+            let used: BTreeSet<_> =
+                survey.used_by(&file.path).into_iter().map(|file| file.path).collect();
+            let tasks = survey.tasks.iter().filter(|task| used.contains(&normal(task.span.path())));
+            Some(tasks.map(|task| &**task).collect())
+        })
+    }
+
     fn surveyed_files(&self) -> impl Iterator<Item = &SurveyedFile> {
         self.playbooks.iter().flat_map(|playbook| &playbook.0.files)
     }

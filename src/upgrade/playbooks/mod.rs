@@ -8,6 +8,7 @@ pub(crate) mod current;
 mod definedness;
 pub(crate) mod packages;
 pub(crate) mod replacements;
+pub(crate) mod steps;
 mod usage;
 pub(super) mod variables;
 pub(crate) mod variables_file;

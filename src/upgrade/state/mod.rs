@@ -38,6 +38,7 @@ use super::rollback::restore_plan::Members;
 use super::run::{ProcedureKind, Run};
 use super::verify::health::StartHealth;
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
+use crate::upgrade::playbooks::steps::Steps;
 use kup_host::version::Version;
 
 /// The results of a run's earlier tasks. Each is none until its task has run.
@@ -47,6 +48,8 @@ struct RunState {
     only_asks: bool,
     /// Whether `kubeadm/packages.yml` has your own tasks instead of `kube_packages`.
     has_own_packages: bool,
+    /// The steps that a copy of the playbooks can lack, and that other steps prepare.
+    steps: Steps,
     /// Whether the run is a [rehearsal](../guides/rehearsal.md).
     is_rehearsal: bool,
     /// Whether the playbook is repeated, for a further minor version.
@@ -171,6 +174,7 @@ impl RunState {
         let mut next = Self {
             confirmed: self.confirmed.clone(),
             has_own_packages: self.has_own_packages,
+            steps: self.steps,
             is_rehearsal: self.is_rehearsal,
             is_repeated: true,
             rehearsal: self.rehearsal.clone(),

@@ -12,6 +12,9 @@ use crate::vars::TaskScope;
 use kup_host::module_utils::protection::Status;
 use kup_host::module_utils::{Protection, Provider, Unprotected};
 
+/// Reason for a protection that the user has removed from the playbooks.
+pub(super) const NO_STEP: &str = "not a step of the playbooks that ran";
+
 /// Returns the protection that a task provides.
 fn provided_by(task: &Task) -> Option<Protection> {
     let (protection, provider) = task.declaration.provides?;
@@ -144,7 +147,7 @@ impl Protections {
     /// Returns the way in which the user has left a step out, unless an earlier run has done it.
     fn waiver(&self, step: Protection, host: &str) -> Option<Status> {
         let reason = match self.steps.get(&step) {
-            None => "not a step of the playbooks that ran",
+            None => NO_STEP,
             Some(Some(Omission::Tags)) => "skipped by --tags or --skip-tags",
             Some(Some(Omission::Limit)) => "its host is excluded by --limit",
             Some(Some(Omission::Start)) => "skipped by --start-at-task",

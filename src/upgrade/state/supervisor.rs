@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use super::node::{self, NodeState};
-use super::protections::Protections;
+use super::protections::{NO_STEP, Protections};
 use super::variable::{self, Kup};
 use super::{Change, RunState, changes};
 use crate::actions::{Action, Failure, Milestone};
@@ -19,7 +19,9 @@ use crate::template::{Scope, Value};
 use crate::upgrade::declarations;
 use crate::upgrade::plan::action::UpgradePlan;
 use crate::upgrade::playbooks::built_in_tasks;
+use crate::upgrade::playbooks::copies::Copy;
 use crate::upgrade::playbooks::current::CurrentFiles;
+use crate::upgrade::playbooks::steps::Steps;
 use crate::upgrade::run::verification::GivenSettings;
 use crate::upgrade::run::{Fact, Run, SharedRun, settings};
 use crate::upgrade::verify::health::K8sHealth;
@@ -110,8 +112,12 @@ impl SharedState {
 
 impl RunSupervisor {
     /// Creates the supervisor of a run of these playbooks.
-    pub(crate) fn new(files: CurrentFiles, has_own_packages: bool, is_rehearsal: bool) -> Self {
-        Self::with_state(files, RunState { has_own_packages, is_rehearsal, ..RunState::new(false) })
+    pub(crate) fn new(files: CurrentFiles, copy: &Copy, has_own_packages: bool) -> Self {
+        let (steps, is_rehearsal) = (Steps::from_copy(copy), copy.is_rehearsal());
+        Self::with_state(
+            files,
+            RunState { has_own_packages, steps, is_rehearsal, ..RunState::new(false) },
+        )
     }
 
     /// Creates the supervisor of a command that only answers a question.
@@ -185,6 +191,9 @@ impl Supervisor for RunSupervisor {
         let excuse = |step| match step {
             Protection::Baseline if state.results.baseline.is_some() => Some(Status::Done),
             Protection::Trial if !wants_trial => Some(Status::Waived("trial is false".to_owned())),
+            Protection::NodeTest if !state.results.steps.node_test => {
+                Some(Status::Waived(NO_STEP.to_owned()))
+            }
             Protection::Gate | Protection::Drain if !node.has_api => {
                 Some(Status::Impossible("the API does not answer".to_owned()))
             }
