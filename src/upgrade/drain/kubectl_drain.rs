@@ -298,9 +298,11 @@ impl KubectlDrain {
         if context.check {
             let cordons = node::cordon(api, name, true).await?;
             let changed = cordons || !plan.evicted.is_empty() || !plan.left.is_empty();
-            return Ok(Outcome::changed(changed)
-                .with_output(&Named { name })
-                .with_output(&Preview { would_evict: &plan.evicted, blocked: &plan.left }));
+            let preview = Preview { would_evict: &plan.evicted, blocked: &plan.left };
+            let outcome =
+                Outcome::changed(changed).with_output(&Named { name }).with_output(&preview);
+            let diff = preview.diff(name).filter(|_| context.diff);
+            return Ok(diff.into_iter().fold(outcome, Outcome::with_diff));
         }
         if std::env::var(drain::OWN_NODE).is_ok_and(|own| own == name) {
             return Err(leave_node(context, name));

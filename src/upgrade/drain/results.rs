@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::kubernetes::drain::{DrainResult, PodStatus};
+use kup_host::module_utils::Diff;
 
 #[derive(Serialize, JsonSchema)]
 pub(super) struct Named<'a> {
@@ -51,6 +52,16 @@ pub(super) struct Preview<'a> {
     /// In check mode, the pods whose eviction is refused now, each with the reason.
     #[schemars(with = "BTreeMap<String, String>")]
     pub blocked: &'a BTreeMap<String, PodStatus>,
+}
+
+impl Preview<'_> {
+    /// Returns the pods that would leave a node, if there are any.
+    pub(super) fn diff(&self, node: &str) -> Option<Diff> {
+        let pods: BTreeSet<_> = self.would_evict.iter().chain(self.blocked.keys()).collect();
+        let lines: String = pods.into_iter().map(|pod| format!("{pod}\n")).collect();
+        (!lines.is_empty())
+            .then(|| Diff::of(format!("pods that leave {node}"), lines, String::new()))
+    }
 }
 
 impl<'a> Evictions<'a> {

@@ -114,6 +114,21 @@ pub(super) fn files() -> BTreeMap<String, String> {
     files
 }
 
+/// Returns the manifests among these files with the images of a version. Only the new kubeadm knows its other changes.
+pub(super) fn with_images(
+    files: &BTreeMap<String, String>,
+    target: Version,
+) -> BTreeMap<String, String> {
+    let upgraded = layout::COMPONENTS.into_iter().filter_map(|component| {
+        let path = format!("{}/{component}.yaml", layout::MANIFESTS);
+        let text = files.get(&path)?;
+        let manifest = Manifest::parse(component, text);
+        let image = manifest.image()?;
+        Some((path, text.replace(image, &format!("{}:v{target}", Image::new(image).name))))
+    });
+    upgraded.collect()
+}
+
 /// Returns kubeadm's configuration of the cluster, if the API answers.
 pub(super) fn configuration(context: &Context, kubeconfig: &str) -> Option<ClusterConfiguration> {
     let words = ["configmap", "kubeadm-config", "-o", "jsonpath={.data.ClusterConfiguration}"];

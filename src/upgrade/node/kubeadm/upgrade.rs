@@ -31,7 +31,13 @@ impl Kubeadm {
             if context.check {
                 // When a whole playbook runs in check mode, the package is not installed yet.
                 let msg = format!("{msg}; it would be upgraded first");
-                return Ok(Outcome::changed(true).with("msg", msg));
+                let (outcome, before) = (Outcome::changed(true).with("msg", msg), state::files());
+                return Ok(with_diffs(
+                    outcome,
+                    &before,
+                    &state::with_images(&before, target),
+                    context,
+                ));
             }
             return Err(Failure::new(format!("{msg}{}", explain_old_program(context, target))));
         }
