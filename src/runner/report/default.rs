@@ -235,6 +235,10 @@ impl DefaultReporter {
     }
 
     fn dump(&self, outcome: &HostResult) -> String {
+        if let Some(text) = plain_failure(outcome).filter(|_| self.form(outcome) == Form::Compact) {
+            return text;
+        }
+
         let mut shown = dump::visible(outcome, self.settings.verbosity);
         let lost = matches!(outcome.status, Status::Unreachable | Status::UnreachableIgnored);
         if outcome.task.looped && !lost {
@@ -407,6 +411,16 @@ fn labelled(host: &str, delegated_to: Option<&Delegate>) -> String {
         Some(to) if to.name != host => format!("{host} -> {to}"),
         _ => host.to_owned(),
     }
+}
+
+/// Returns the message of a built-in task that has failed, with the errors of its program. `-v` shows the whole result.
+fn plain_failure(outcome: &HostResult) -> Option<String> {
+    let has_failed = matches!(outcome.status, Status::Failed | Status::Unreachable);
+    let text = |key: &str| outcome.result.get(key).and_then(Json::as_str).map(str::trim);
+    let message = text("msg").filter(|_| has_failed && outcome.task.is_bookkeeping)?;
+
+    let errors = text("stderr").filter(|errors| !message.contains(errors));
+    Some([message].into_iter().chain(errors).collect::<Vec<_>>().join("\n"))
 }
 
 /// Returns the message that shows the source line: the explanation, or the message of the result.

@@ -75,10 +75,15 @@ async fn run_play(run: &Run, play: &Play) -> Result<PlayResult, Stop> {
         hosts,
         check: is_check_mode(services, &play.keywords, &scope),
     };
+    // After a failure, the remaining plays of a procedure would look like work that it does.
+    let shows_empty =
+        || settings.supervisor_of(play.span.path()).is_none() || run.lost().is_empty();
     if hosts.is_empty() {
         tell_supervisor(run, play, Some(Omission::Limit));
-        events.emit(started(Vec::new()));
-        events.emit(Event::NoHostsMatched);
+        if shows_empty() {
+            events.emit(started(Vec::new()));
+            events.emit(Event::NoHostsMatched);
+        }
         return Ok(PlayResult::NoHosts);
     }
     run.warn_about_names(&scope.names());
@@ -107,7 +112,9 @@ async fn run_play(run: &Run, play: &Play) -> Result<PlayResult, Stop> {
         let size = batch.len();
         let batch: Vec<_> = batch.into_iter().filter(|host| !run.lost().contains(host)).collect();
         if batch.is_empty() {
-            events.emit(started(batch));
+            if shows_empty() {
+                events.emit(started(batch));
+            }
             continue;
         }
         // Hosts of earlier batches and plays may be needed again, but not all of them at once.
