@@ -32,8 +32,10 @@
         - kup.plan is none and kup.tags.upgrades_nodes
         - not (upgrade_confirm or 'upgrade_confirm' in kup.confirmed)
 
-    - import_tasks: tasks/pod-start.yml
-      when: kup.plan is not none and kup.tags.upgrades_nodes
+    # The upgrade replaces static pods, kube-proxy and CoreDNS, and its drains need nodes that start the evicted pods.
+    - name: Check that the nodes can start pods
+      pod_start: {hosts: "{{ kup.plan.hosts }}", addons: true}
+      when: kup.plan is not none and kup.tags.upgrades_nodes and kup.has_work
 
     # Before the baseline and the backup, so that both have the new plugin. A hook gets its chance first.
     - import_tasks: tasks/network-plugin.yml

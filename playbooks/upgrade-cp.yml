@@ -27,8 +27,9 @@
       when: kup.has_work
 
     # A run whose precheck has planned the drains has done that before its backup.
-    - import_tasks: tasks/pod-start.yml
-      when: not kup.drains.nodes
+    - name: Check that the nodes can start pods
+      pod_start: {hosts: "{{ kup.plan.hosts }}", addons: true}
+      when: kup.has_work and not kup.drains.nodes
 
     - name: Record the objects before the upgrade
       cluster_changes: {state: begun}

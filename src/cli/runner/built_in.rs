@@ -42,7 +42,9 @@ pub(super) fn resolve(options: &mut Options) -> Result<Vec<String>> {
     {
         options.noun = built_in_name(only).and_then(Procedure::noun_for).map(str::to_owned);
     }
-    if options.playbooks.iter().any(|path| builtin::contains(path)) {
+    let built_in = options.playbooks.iter().find(|path| builtin::contains(path));
+    if let Some(path) = built_in {
+        let own = own.for_built_in(built_in_name(path).unwrap_or_default());
         options.overlay = own.overlay()?;
         texts.extend(own.notices());
     }

@@ -8,7 +8,7 @@ use std::sync::{Arc, LazyLock};
 
 use serde::Deserialize;
 
-use super::builtin::{self, FILES};
+use super::builtin::{self, FILES, File};
 use super::current::{self, CurrentFiles, FORMAT_FILE, absolute, has_format};
 use super::usage::Usage;
 use super::variables::Variables;
@@ -307,6 +307,21 @@ fn directory_of<'a>(file: &'a Path, original: &str) -> Option<&'a Path> {
 
 fn is_outdated(directory: &Path) -> bool {
     !has_format(directory) && OUTDATED_FILES.iter().any(|name| directory.join(name).is_file())
+}
+
+/// Returns the built-in files that these playbooks need, with the templates that they name.
+pub(crate) fn needed_by<'a>(names: impl IntoIterator<Item = &'a str>) -> Vec<&'static File> {
+    let Playbook(survey) = Playbook::built_in(names);
+    let is_needed = |file: &&File| {
+        let path = Path::new(&*file.path);
+        let template =
+            path.file_name().and_then(|name| name.to_str()).filter(|name| name.ends_with(".j2"));
+        let is_used = |used: &SurveyedFile| {
+            used.path == path || template.is_some_and(|name| used.text.contains(name))
+        };
+        file.path == FORMAT_FILE || survey.files.iter().any(is_used)
+    };
+    FILES.iter().filter(is_needed).collect()
 }
 
 /// Returns the tasks of all built-in playbooks.

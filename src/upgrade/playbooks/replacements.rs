@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 
 use super::builtin::{self, FILES, File};
 use super::copies::{is_complete, marks_in};
-use super::current::absolute;
+use super::current::{absolute, has_format};
 use super::packages;
 use crate::playbook::Overlay;
 use crate::{encoding, journal, source};
@@ -33,6 +33,8 @@ pub(crate) struct Replacements {
     pub files: Vec<Replacement>,
     /// Whether the directory has a copy that needs no built-in file. It then replaces none.
     pub is_full_copy: bool,
+    /// The files of that copy that differ from the built-in ones.
+    edited: Vec<Replacement>,
     /// Files that are probably meant as replacements, but lack their mark.
     unmarked: Vec<(&'static str, PathBuf)>,
     /// Files of a later directory that an earlier one has too.
@@ -114,9 +116,20 @@ impl Replacements {
 
         let mut playbooks = found.files.iter().filter(|file| !file.built_in.path.contains('/'));
         if playbooks.any(|file| file.checksum().is_none() && is_complete(&file.path)) {
-            return Ok(Self { is_full_copy: true, directory: found.directory, ..Self::default() });
+            let Self { directory, files: mut edited, .. } = found;
+            edited.retain(|file| file.text != file.built_in.text);
+            return Ok(Self { is_full_copy: true, directory, edited, ..Self::default() });
         }
         Ok(found)
+    }
+
+    /// Returns the files for a built-in playbook. A full copy that lacks the playbook gives it those that were edited.
+    pub(crate) fn for_built_in(self, name: &str) -> Self {
+        let has_format = has_format(&self.directory);
+        if self.is_full_copy && has_format && !self.directory.join(name).exists() {
+            return Self { directory: self.directory, files: self.edited, ..Self::default() };
+        }
+        self
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&Replacement> {

@@ -22,17 +22,19 @@ use crate::template::{self, Layer, Variable};
 use crate::upgrade::declarations;
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::options::quoted;
-use crate::upgrade::playbooks::builtin::FILES;
+use crate::upgrade::playbooks::builtin::{FILES, File};
 use crate::upgrade::playbooks::replacements::Replacements;
-use crate::upgrade::playbooks::variables_file;
+use crate::upgrade::playbooks::{copies, variables_file};
+use crate::upgrade::procedures::{ROLLBACK, UPGRADE};
 use crate::vars::node_of;
 use kup_host::hinted;
 use kup_host::yaml;
 
 const INVENTORY: &str = "inventory.yml";
+const README: &str = include_str!("../../../../playbooks/README.md");
 const EXAMPLE: &str = include_str!("../../../../inventory/example.yml");
 
-/// Writes the built-in playbooks and an inventory to a directory, for editing.
+/// Writes the playbooks of the upgrade and its rollback, and an inventory, to a directory for editing.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play init", version)]
 pub(super) struct Options {
@@ -44,7 +46,7 @@ pub(super) struct Options {
     #[arg(long, value_name = "INVENTORY")]
     pub from: Option<String>,
 
-    /// Write only this file, such as kubeadm/packages.yml; the others then come from the program (may be repeated)
+    /// Write only this file, such as kubeadm/packages.yml; in a full copy, add a procedure, such as maintenance.yml (may be repeated)
     #[arg(long, value_name = "FILE", conflicts_with_all = ["from", "diff"])]
     pub only: Vec<PathBuf>,
 
@@ -84,11 +86,18 @@ fn write_inventory(directory: &Path, source: &str) -> Result<String> {
     Ok(format!("{}\n", path.display()))
 }
 
-/// Writes all playbooks, and prints their paths and the next step.
+/// Writes the upgrade and its rollback, and prints their paths and the next step.
 fn write_copy(directory: &Path) -> Result<()> {
     let inventory = directory.join(INVENTORY);
     let had_inventory = inventory.exists();
-    print!("{}", write(directory)?);
+    let files = copied_files();
+    refuse_edited(directory, &files)?;
+
+    let variables = variables_file::template();
+    let files = files.iter().map(|file| (&*file.path, &*file.text));
+    // These belong to the user, so other contents are not a reason to stop.
+    let own = [("README.md", README), (variables_file::PATH, &*variables), (INVENTORY, EXAMPLE)];
+    print!("{}", write_missing(directory, files.chain(own))?);
 
     let place = if directory == Path::new(".") { "" } else { " in that directory" };
     let first = if had_inventory { "check the hosts in" } else { "replace the example hosts in" };
@@ -99,10 +108,15 @@ fn write_copy(directory: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Writes the files that do not exist. Changes nothing if one of them exists with other contents.
-fn write(directory: &Path) -> Result<String> {
+/// Returns the files of a new copy. The other procedures stay built in.
+fn copied_files() -> Vec<&'static File> {
+    copies::needed_by([UPGRADE.playbook().as_str(), ROLLBACK.playbook().as_str()])
+}
+
+/// Fails if one of the files exists with other contents.
+fn refuse_edited(directory: &Path, files: &[&File]) -> Result<()> {
     let mut edited = Vec::new();
-    for file in &*FILES {
+    for file in files {
         let path = directory.join(&*file.path);
         if path.exists() && read(&path)? != file.text {
             edited.push(&*file.path);
@@ -115,10 +129,14 @@ fn write(directory: &Path) -> Result<String> {
             hint: "choose another directory, or compare them with 'kup-play init --diff'"
         ));
     }
-    let variables = variables_file::template();
-    let files = FILES.iter().map(|file| (&*file.path, &*file.text));
-    // Variables that were set there are not a reason to stop: they belong to the user.
-    let files = files.chain([(variables_file::PATH, &*variables), (INVENTORY, EXAMPLE)]);
+    Ok(())
+}
+
+/// Writes those files that do not exist, and returns their paths.
+fn write_missing<'a>(
+    directory: &Path,
+    files: impl Iterator<Item = (&'a str, &'a str)>,
+) -> Result<String> {
     let mut text = String::new();
     for (name, content) in files {
         let path = directory.join(name);
@@ -201,10 +219,13 @@ fn diff(directory: &Path) -> Result<String> {
     }
 
     let mut text = String::new();
+    let copied = copied_files();
     for file in &*FILES {
         let path = directory.join(&*file.path);
         if !path.exists() {
-            text += &format!("{} does not exist\n", path.display());
+            if copied.iter().any(|needed| needed.path == file.path) {
+                text += &format!("{} does not exist\n", path.display());
+            }
             continue;
         }
         let edited = read(&path)?;

@@ -8,6 +8,7 @@ use similar::TextDiff;
 
 use crate::source::suggest;
 use crate::upgrade::playbooks::builtin::{FILES, File};
+use crate::upgrade::playbooks::copies;
 use crate::upgrade::playbooks::replacements::{self, Replacement, Replacements};
 use kup_host::hinted;
 
@@ -15,10 +16,7 @@ use kup_host::hinted;
 pub(super) fn write(directory: &Path, names: &[PathBuf]) -> Result<String> {
     let files = names.iter().map(|name| find(name)).collect::<Result<Vec<_>>>()?;
     if Replacements::read(directory)?.is_full_copy {
-        bail!(hinted!(
-            "cannot add a single file to {}: it has a full copy", directory.display();
-            hint: "choose another directory"
-        ));
+        return add_to_copy(directory, &files);
     }
     for file in &files {
         let path = directory.join(&*file.path);
@@ -44,6 +42,15 @@ pub(super) fn write(directory: &Path, names: &[PathBuf]) -> Result<String> {
         "Edit it, keep its first two lines, and try it there: kup-play upgrade --to VERSION --check"
     );
     Ok(text)
+}
+
+/// Adds files to a full copy, and for a playbook all that it needs.
+fn add_to_copy(directory: &Path, files: &[&'static File]) -> Result<String> {
+    super::refuse_edited(directory, files)?;
+
+    let playbooks = files.iter().map(|file| &*file.path).filter(|path| !path.contains('/'));
+    let all = files.iter().copied().chain(copies::needed_by(playbooks));
+    super::write_missing(directory, all.map(|file| (&*file.path, &*file.text)))
 }
 
 fn find(name: &Path) -> Result<&'static File> {
