@@ -1,11 +1,13 @@
-//! `kup-play doc`: settings, findings and modules.
+//! `kup-play doc`: settings, findings, modules, keywords and the state of a run.
 
 use anyhow::{Context, Result, anyhow};
 use clap::{Parser, ValueEnum};
 use clap_complete::ArgValueCompleter;
 
 use super::text_layout;
-use crate::cli::docs::{examples, further_reading, module_docs, setting_docs, without_links};
+use crate::cli::docs::{
+    examples, further_reading, keywords, module_docs, setting_docs, state_docs, without_links,
+};
 use crate::cli::error::CommandResult;
 use crate::cli::options::completers;
 use crate::playbook::normalise;
@@ -21,16 +23,21 @@ const USES: &str = "\
 kup-play doc kubectl_drain          # explain a module
 kup-play doc drain_timeout          # explain a setting
 kup-play doc budget-blocks-drain    # explain a finding of the precheck
-kup-play doc --search budget        # find all three kinds by a word
+kup-play doc serial                 # explain a keyword
+kup-play doc kup.node               # explain a part of the state of a run
+kup-play doc playbook               # show a whole upgrade as one playbook
+kup-play doc --search budget        # find all of these by a word
 ";
+/// Name of the page with a whole playbook.
+const PLAYBOOK: &str = "playbook";
 /// Indent of a description below its name.
 const INDENT: &str = "      ";
 
-/// Explains a setting, a finding or a module.
+/// Explains a setting, a finding, a module, a keyword, or a value of the variable kup.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play doc", version)]
 pub(super) struct Options {
-    /// Name to explain, such as drain_timeout, bare-pod or kubectl_drain [default: list the modules]
+    /// Name to explain, such as drain_timeout, bare-pod, kubectl_drain or kup.node [default: list the modules]
     #[arg(value_name = "NAME", add = ArgValueCompleter::new(completers::documented_names))]
     pub name: Option<String>,
 
@@ -61,6 +68,10 @@ enum Subject {
     Module,
     /// Entry of ansible.cfg, or its environment variable, such as forks
     Config,
+    /// Keyword of playbooks, such as stand_ins
+    Keyword,
+    /// Part of the state of a run, such as kup.node
+    State,
 }
 
 pub(super) fn run(options: Options) -> CommandResult {
@@ -81,9 +92,16 @@ fn overview() -> String {
         .summaries()
         .into_iter()
         .partition(|(name, _)| examples::find(name).is_some());
-    let others: Vec<_> = others.into_iter().map(|(name, _)| name).collect();
-    let others = paragraph(&others.join(", "), "");
-    format!("Modules for clusters:\n{}\nOther modules:\n{others}\n{USES}", list(&for_clusters))
+    let is_step = |name: &String| MODULES.find(name).is_some_and(|spec| spec.declaration.is_step);
+    let (steps, others): (Vec<_>, Vec<_>) =
+        others.into_iter().map(|(name, _)| name).partition(is_step);
+
+    let [steps, others] = [steps, others].map(|names| paragraph(&names.join(", "), ""));
+    format!(
+        "Steps of the built-in playbooks, of little use elsewhere:\n{steps}\n\
+         Modules for clusters:\n{}\nOther modules:\n{others}\n{USES}",
+        list(&for_clusters)
+    )
 }
 
 /// Lists what has all words in its name or description, or returns None if nothing has.
@@ -141,7 +159,8 @@ fn explain(name: &str, subject: Option<Subject>) -> Result<String> {
 
 fn unknown(name: &str, subjects: &[Subject]) -> anyhow::Error {
     let summaries: Vec<_> = subjects.iter().flat_map(|subject| subject.summaries()).collect();
-    match suggest(&short_name(name), summaries.iter().map(|(name, _)| name.as_str())) {
+    let meant = if name.starts_with("kup.") { name.to_owned() } else { short_name(name) };
+    match suggest(&meant, summaries.iter().map(|(name, _)| name.as_str())) {
         Some(nearest) => anyhow!("unknown name '{name}': did you mean '{nearest}'?"),
         None => anyhow!("unknown name '{name}'; 'kup-play doc --list --type TYPE' lists all"),
     }
@@ -159,6 +178,8 @@ impl Subject {
             Self::Finding => "Findings",
             Self::Module => "Modules",
             Self::Config => "Configuration",
+            Self::Keyword => "Keywords",
+            Self::State => "State of a run",
         }
     }
 
@@ -180,6 +201,13 @@ impl Subject {
                 .iter()
                 .map(|entry| (entry.name.to_owned(), entry.description.to_owned()))
                 .collect(),
+            Self::Keyword => keywords::ALL
+                .iter()
+                .map(|keyword| (keyword.name.to_owned(), keyword.description.to_owned()))
+                .collect(),
+            Self::State => {
+                state_docs::all().into_iter().map(|part| (part.path, part.description)).collect()
+            }
         }
     }
 
@@ -187,8 +215,13 @@ impl Subject {
         match self {
             Self::Setting => setting_page(name),
             Self::Finding => finding_page(name),
+            // kup.node.hostname would not be the module hostname.
+            Self::Module if name.starts_with("kup.") => None,
             Self::Module => module_page(&short_name(name)),
             Self::Config => config_page(name),
+            Self::Keyword if name == PLAYBOOK => playbook_page(),
+            Self::Keyword => keyword_page(name),
+            Self::State => state_page(name),
         }
     }
 }
@@ -274,6 +307,35 @@ fn config_page(name: &str) -> Option<String> {
     if !entry.default.is_empty() {
         text += &paragraph(&format!("Default: {}", entry.default), "");
     }
+    Some(text)
+}
+
+fn keyword_page(name: &str) -> Option<String> {
+    let keyword = keywords::ALL.iter().find(|keyword| keyword.name == name)?;
+    let (description, example) =
+        (paragraph(keyword.description, ""), textwrap::indent(keyword.example, "  "));
+    Some(format!("{name} (keyword)\n\n{description}\nExample:\n{example}\n"))
+}
+
+fn playbook_page() -> Option<String> {
+    Some(format!(
+        "# The steps of kubeadm's upgrade guide on Debian or Ubuntu. It has no precheck, and no rollback.\n\
+         # kup-play site.yml -i inventory.yml -e version=1.36.8 --check\n{}",
+        keywords::whole_playbook()?
+    ))
+}
+
+fn state_page(name: &str) -> Option<String> {
+    let parts = state_docs::all();
+    let part = parts.iter().find(|part| part.path == name)?;
+
+    let mut text =
+        format!("{name} ({})\n\n{}", part.kind.replace('`', ""), paragraph(&part.description, ""));
+    text.extend(
+        parts
+            .iter()
+            .filter_map(|part| Some(entry(part.key_in(name)?, &part.kind, &part.description))),
+    );
     Some(text)
 }
 

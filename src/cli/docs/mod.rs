@@ -3,12 +3,14 @@
 #[cfg(test)]
 mod command_docs;
 pub(crate) mod examples;
+pub(crate) mod keywords;
 pub(crate) mod module_docs;
 #[cfg(test)]
 pub(crate) mod module_lists;
 #[cfg(test)]
 pub(crate) mod reference;
 pub(crate) mod setting_docs;
+pub(crate) mod state_docs;
 #[cfg(test)]
 mod suggestions;
 

@@ -4,13 +4,14 @@ use clap::ValueEnum;
 use indexmap::IndexMap;
 
 use super::module_docs::{self, ModuleDoc};
+use super::state_docs::Part;
 use super::{command_docs, module_lists, setting_docs};
 use crate::settings::{Config, Kind, unused};
 use crate::upgrade::MODULES;
 use crate::upgrade::declarations;
 use crate::upgrade::precheck::Id;
-use crate::upgrade::state::{fed_arguments, schema};
-use crate::vars::{Argument, STATE};
+use crate::upgrade::state::fed_arguments;
+use crate::vars::Argument;
 use pages::update;
 
 #[path = "../../../tests/support/pages.rs"]
@@ -122,7 +123,8 @@ fn findings_page_matches_the_ids() {
 
 #[test]
 fn run_state_page_matches_the_schema() {
-    let mut text = state_section(STATE, &schema::SCHEMA);
+    let parts = super::state_docs::all();
+    let mut text: String = parts.iter().map(|part| state_section(&part.path, &parts)).collect();
 
     text += "## Arguments that the settings feed\n\n| Module | Argument | Value |\n|---|---|---|\n";
     for (module, arguments) in fed_arguments() {
@@ -134,20 +136,16 @@ fn run_state_page_matches_the_schema() {
     update_generated("reference/run-state.md", &text);
 }
 
-/// Returns the table of a part of the run's state, followed by those of its parts.
-fn state_section(path: &str, part: &serde_json::Value) -> String {
-    let Some(keys) = schema::keys(part) else { return String::new() };
-    let mut text = format!("## {path}\n\n| Key | Type | Description |\n|---|---|---|\n");
-    let mut sections = String::new();
-    for (key, part) in keys {
-        let (kind, _) = module_docs::kind(part, &schema::SCHEMA["$defs"]);
-        let description = module_docs::description(part);
-        assert!(!description.is_empty(), "{path}.{key} has no comment");
-
-        text += &format!("| `{key}` | {kind} | {description} |\n");
-        sections += &state_section(&format!("{path}.{key}"), part);
+/// Returns the table of a part of the run's state, if it has keys.
+fn state_section(path: &str, parts: &[Part]) -> String {
+    let rows = parts.iter().filter_map(|part| {
+        assert!(!part.description.is_empty(), "{} has no comment", part.path);
+        Some(format!("| `{}` | {} | {} |\n", part.key_in(path)?, part.kind, part.description))
+    });
+    match rows.collect::<String>() {
+        rows if rows.is_empty() => rows,
+        rows => format!("## {path}\n\n| Key | Type | Description |\n|---|---|---|\n{rows}\n"),
     }
-    format!("{text}\n{sections}")
 }
 
 #[test]

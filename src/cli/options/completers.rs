@@ -11,6 +11,7 @@ use clap_complete::engine::{PathCompleter, ValueCompleter};
 
 use super::common;
 use crate::actions::Registry;
+use crate::cli::docs::{keywords, state_docs};
 use crate::engine::{Prepared, Settings};
 use crate::journal::{State, Store, Summary};
 use crate::settings::Config;
@@ -118,6 +119,9 @@ pub(crate) fn documented_names(current: &OsStr) -> Vec<CompletionCandidate> {
     let mut names: BTreeSet<&str> = MODULES.names().into_iter().collect();
     names.extend(declarations::get().settings().map(|(name, _)| name));
     names.extend(findings.iter().map(String::as_str));
+    names.extend(keywords::ALL.iter().map(|keyword| keyword.name));
+    let state = state_docs::all();
+    names.extend(state.iter().map(|part| part.path.as_str()));
     candidates(current, names)
 }
 

@@ -208,7 +208,7 @@ fn check_state(file: &File<'_>) -> Result<(), Error> {
         schema::check(&reference.path).map_err(|unknown| {
             let help = match unknown.meant {
                 Some(key) => format!("did you mean '{key}'?"),
-                None => "docs/reference/run-state.md lists the state of a run".to_owned(),
+                None => "'kup-play doc kup' lists the state of a run".to_owned(),
             };
             reference.span.error(format!("'{}' does not exist", unknown.path)).with_help(help)
         })?;
