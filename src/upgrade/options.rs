@@ -120,11 +120,14 @@ pub(crate) const WORKERS_TAG: &str = "upgrade-worker";
 
 /// Returns whether `--tags` and `--skip-tags` let an upgrade install its version.
 pub(crate) fn selects_installation(tags: &[String], skipped: &[String]) -> bool {
+    [CONTROL_PLANE_TAG, WORKERS_TAG].iter().any(|phase| selects(phase, tags, skipped))
+}
+
+/// Returns whether `--tags` and `--skip-tags` let a phase of an upgrade run.
+pub(crate) fn selects(phase: &str, tags: &[String], skipped: &[String]) -> bool {
     let has = |all: &[String], tag: &str| all.iter().any(|own| own == tag);
     let is_whole = tags.is_empty() || has(tags, "all") || has(tags, "tagged");
-    [CONTROL_PLANE_TAG, WORKERS_TAG]
-        .iter()
-        .any(|tag| (is_whole || has(tags, tag)) && !has(skipped, tag))
+    (is_whole || has(tags, phase)) && !has(skipped, phase)
 }
 
 #[cfg(test)]

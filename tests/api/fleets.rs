@@ -50,7 +50,7 @@ fn fleet(clusters: &[(Cluster, Hosts); 2]) -> (Test, [Test; 2]) {
 #[test]
 fn later_wave_waits_until_the_first_is_upgraded_and_healthy() {
     let clusters = NAMES.map(|_| Cluster::with_hosts(&["cp1"]));
-    let [(_, berlin), (first, oslo)] = &clusters;
+    let [(second, berlin), (first, oslo)] = &clusters;
     let (user, _owners) = fleet(&clusters);
     first.deploy(App::new("app").with_spec(json!({"tolerations": [{"operator": "Exists"}]})));
     for (name, settings) in [("berlin", "wave=2\nwave_delay=1h"), ("oslo", "wave=1")] {
@@ -60,7 +60,14 @@ fn later_wave_waits_until_the_first_is_upgraded_and_healthy() {
     let upgrade = user.args("upgrade --clusters clusters --to").arg(minor(new()));
     let row = |name: &str| format!("{name} {} {}", number(old()), number(new()));
 
+    // An error of the later wave is shown before the prompt.
+    let bare = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "bare", "namespace": "default"},
+        "spec": {"nodeName": "cp1", "containers": [{"name": "app", "image": "app"}]}});
+    second.apply(&bare);
     let declined = upgrade.run_on_terminal(&[("Type yes", "no\n")]);
+    let (shown, _) = declined.stdout.split_once("Type yes").expect("a prompt");
+    let (first_wave, later_wave) = shown.split_once("berlin: 1 error").expect("berlin's precheck");
+    assert!(first_wave.contains("oslo: 0 errors") && later_wave.contains("bare-pod"), "{shown}");
     declined.assert_message(&format!("1 {} 2 {}", row("oslo"), row("berlin")));
     oslo.assert_version(old());
 
@@ -87,6 +94,7 @@ fn later_wave_waits_until_the_first_is_upgraded_and_healthy() {
     assert_eq!(start(&run.exits_with(99)), start(&first_try));
     user.file("clusters/host_vars/cp1.yml", "");
 
+    second.delete(Kind::POD, "bare");
     let upgrade = upgrade.args("-e wave_delay=1");
     first.hold("app", Hold::Unready);
     first.wait_for(Kind::DEPLOYMENT, "app", |app| app["status"]["availableReplicas"].is_null());

@@ -10,7 +10,7 @@ use crate::cli::options::repair::FormatOptions;
 use crate::cli::options::target::{HostOptions, TargetOptions};
 use crate::cli::runner::fleet::{self, FleetOptions};
 use crate::cli::runner::procedure::{Assignment, Invocation};
-use crate::upgrade::options::{ATTENDED, selects_installation};
+use crate::upgrade::options::{ATTENDED, selects, selects_installation};
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::procedures::UPGRADE;
 
@@ -65,9 +65,15 @@ pub(super) fn run(options: Options) -> CommandResult {
             is_check: common.check,
             is_confirmed: yes,
             installs: selects_installation(&selection.tags, &selection.skip_tags),
+            has_precheck: selects("precheck", &selection.tags, &selection.skip_tags),
             variables: common.extra_vars.clone(),
         };
         return fleet::upgrade(directory, &request);
+    }
+    if fleet.fleet_precheck {
+        let report = super::precheck::report(&common, &target, Vec::from_iter(hosts.variable()))?;
+        println!("{}", serde_json::json!(report));
+        return Ok(());
     }
     if fleet.in_fleet {
         return fleet::print_position(&common, &target, fleet.fleet_plan.is_some());

@@ -11,7 +11,8 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::health::{Baseline, Survey, Upgrade};
-use crate::kubernetes::run_record::{End, LastRuns};
+use crate::kubernetes::lease::Observer;
+use crate::kubernetes::run_record::{End, LastRuns, RunRecord};
 use crate::upgrade::cluster;
 use kup_host::module_utils::args::{Number, Text, TextList};
 use kup_host::version::Version;
@@ -54,6 +55,8 @@ pub(crate) struct State {
     pub upgrade: Option<Upgrade>,
     /// Reasons why later waves must not follow it.
     pub problems: Vec<String>,
+    /// The run that holds its lock.
+    pub holder: Option<String>,
 }
 
 impl Action for FleetPosition {
@@ -84,7 +87,9 @@ impl FleetPosition {
             run.end == Some(End::Finished)
                 && run.target.as_deref().and_then(Version::parse) == Some(versions.control_plane)
         });
+        let lock = RunRecord::current(&api, &mut Observer::default()).await?;
         Ok(State {
+            holder: lock.map(|(holder, _)| holder.identity),
             versions,
             since: last.and_then(|run| run.ended?.parse().ok()),
             upgrade: stored.as_ref().and_then(|stored| stored.upgrade.clone()),

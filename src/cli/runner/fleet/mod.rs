@@ -45,6 +45,10 @@ pub(crate) struct FleetOptions {
     #[arg(long, hide = true)]
     pub in_fleet: bool,
 
+    /// Answer it with the precheck
+    #[arg(long, hide = true)]
+    pub fleet_precheck: bool,
+
     /// The plan of that process, as JSON
     #[arg(long, hide = true, value_parser = |text: &str| serde_json::from_str::<FleetPlan>(text))]
     pub fleet_plan: Option<FleetPlan>,
@@ -117,8 +121,12 @@ impl Cluster {
 
     /// Runs the command for the cluster with these further arguments, and reads the JSON that it prints. The error has
     /// one line, for a table.
-    fn ask<T: DeserializeOwned>(&self, arguments: &[&str]) -> Result<T, Reason> {
-        let command = self.command(&[("--format", "json")]);
+    fn ask<T: DeserializeOwned>(
+        &self,
+        options: &[(&str, &str)],
+        arguments: &[&str],
+    ) -> Result<T, Reason> {
+        let command = self.command(&[options, &[("--format", "json")]].concat());
         let output = command.and_then(|mut command| command.args(arguments).output());
         let Output { stdout, stderr, .. } = output.map_err(Reason::new)?;
 

@@ -10,7 +10,7 @@ use crate::cli::error::{CommandError, CommandResult, Reason};
 use crate::kubernetes::health::FleetPlan;
 use crate::report::duration;
 use crate::upgrade::path::TargetVersion;
-use crate::upgrade::waves::position::Position;
+use crate::upgrade::waves::position::{Position, State};
 use crate::upgrade::waves::{self, Earlier, Obstacle, Versions};
 use kup_host::version::Version;
 
@@ -98,6 +98,7 @@ impl Member {
             (Err(reason), _) => reason.lines().next().unwrap_or_default().to_owned(),
             (_, Some(reason)) => format!("cannot start: {reason}"),
             _ if self.is_ahead() => "is left out: it has a later version".to_owned(),
+            (Ok(State { holder: Some(holder), .. }), _) => format!("is locked by {holder}"),
             _ if delay > 0 => format!("waits {} after the earlier waves", duration(delay as f64)),
             _ if self.version.is_none() => "has found no such version yet".to_owned(),
             _ => String::new(),

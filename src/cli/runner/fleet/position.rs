@@ -34,7 +34,7 @@ const TASKS: &str = "
 pub(super) fn read(cluster: &Cluster, plan: Option<&FleetPlan>) -> Result<Position, Reason> {
     let plan = plan.map(super::plan_option);
     let arguments: Vec<_> = ["--in-fleet"].into_iter().chain(plan.as_deref()).collect();
-    cluster.ask(&arguments)
+    cluster.ask(&[], &arguments)
 }
 
 /// Prints the answer for [`read`].

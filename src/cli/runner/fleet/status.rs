@@ -13,7 +13,7 @@ use crate::upgrade::Status;
 pub(crate) fn status(directory: &Path, as_json: bool) -> CommandResult {
     let clusters = clusters(directory)?;
     let mut all = in_parallel(&clusters, |cluster| {
-        (cluster.name.clone(), cluster.ask::<Status>(&["--in-fleet"]).map_err(marked))
+        (cluster.name.clone(), cluster.ask::<Status>(&[], &["--in-fleet"]).map_err(marked))
     });
     all.sort_by_key(|(_, status)| {
         status.as_ref().ok().and_then(|status| status.wave).unwrap_or(i64::MAX)

@@ -63,7 +63,7 @@ mod tests {
             fleet: Some(plan.clone()),
         });
         let versions = Versions { oldest: version, control_plane: version, newest: version };
-        State { versions, since: None, upgrade, problems: Vec::new() }
+        State { versions, since: None, upgrade, problems: Vec::new(), holder: None }
     }
 
     #[test]

@@ -18,7 +18,9 @@ use super::children::Children;
 use super::plan::{Member, Plan};
 use super::table::{cell, table};
 use super::upgrade_log::{self, Report};
-use super::{PARALLEL, arguments_without, clusters, code, in_parallel, plan_option, position};
+use super::{
+    PARALLEL, arguments_without, clusters, code, in_parallel, plan_option, position, precheck,
+};
 use crate::cli::error::{CommandError, CommandResult, exit_with};
 use crate::exit_code;
 use crate::kubernetes::health::FleetPlan;
@@ -48,6 +50,8 @@ pub(crate) struct Request {
     pub is_confirmed: bool,
     /// False if the tags leave the installation out. No cluster then waits for another.
     pub installs: bool,
+    /// False if the tags leave the precheck out.
+    pub has_precheck: bool,
     /// Values of `-e`.
     pub variables: Vec<String>,
 }
@@ -86,7 +90,7 @@ pub(crate) fn upgrade(directory: &Path, request: &Request) -> CommandResult {
         .with_hint("check --to"));
     }
     if !request.is_confirmed && !request.is_check {
-        confirm()?;
+        confirm(&plan, request)?;
     }
 
     // A check keeps the logs of the last upgrade.
@@ -135,12 +139,17 @@ fn log_name(cluster: &str) -> String {
     format!("{cluster}.log")
 }
 
-fn confirm() -> CommandResult {
+fn confirm(plan: &Plan, request: &Request) -> CommandResult {
     if !io::stdin().is_terminal() {
         return Err(CommandError::from_options(
             "cannot ask about several clusters without a terminal: add --yes",
         ));
     }
+    if request.installs && request.has_precheck {
+        println!("checking the clusters");
+        println!("{}", precheck::preview(plan, request));
+    }
+
     print!("The clusters will be upgraded in this order. Type yes to continue: ");
     let mut answer = String::new();
     io::stdout()
