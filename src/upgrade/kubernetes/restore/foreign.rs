@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use kup_host::module_utils::glob;
 use serde_json::{Value as Json, json};
 
+use super::own_operator::{self, OwnOperator};
 use super::programs::{self, Program, list};
 use super::saved_object::SavedObject;
 use super::{Options, full_name, placeholder, text};
@@ -63,6 +64,7 @@ const API_SERVER: [&str; 2] = ["KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PO
 /// A set of objects that is copied to another cluster.
 pub(super) struct Transfer<'a> {
     options: &'a Options<'a>,
+    operator: OwnOperator,
     /// Services whose programs are left out, as `namespace/name`.
     without_program: HashSet<String>,
     /// Names of the volumes that are copied.
@@ -75,6 +77,7 @@ impl<'a> Transfer<'a> {
     pub(super) fn new(saved: &[SavedObject], options: &'a Options<'a>) -> Self {
         let mut new = Self {
             options,
+            operator: OwnOperator::from_objects(saved.iter().map(|saved| &saved.object)),
             without_program: HashSet::new(),
             volumes: HashSet::new(),
             needed: HashSet::new(),
@@ -116,6 +119,9 @@ impl<'a> Transfer<'a> {
             let is_it = |(pattern, _): &&(&str, _)| glob::matches(pattern, &name);
             if let Some((_, reason)) = OWN.iter().find(is_it) {
                 return Some(reason);
+            }
+            if self.operator.contains(object) {
+                return Some(own_operator::REASON);
             }
         }
         let has_placeholders = self.options.placeholder.is_some();

@@ -7,6 +7,7 @@ mod foreign;
 pub mod gaps;
 pub mod leftovers;
 pub mod order;
+mod own_operator;
 mod placeholder;
 mod programs;
 mod replacement;
