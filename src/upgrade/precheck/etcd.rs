@@ -210,6 +210,10 @@ fn members(world: &World, etcd: &Etcd) -> Vec<Finding> {
             let evidence = format!("the member is unhealthy: {}", member.error);
             let fix = match member.responds && member.error.contains("NOSPACE") {
                 true => world.plan.command("etcd defragment"),
+                // No other member could give it the data.
+                false if etcd.members.iter().all(|other| !other.healthy) => {
+                    "try again, as it may only be slow; then read the log of its pod in /var/log/pods".to_owned()
+                }
                 false => replacement(
                     world,
                     &member.name,
