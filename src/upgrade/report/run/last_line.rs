@@ -74,6 +74,9 @@ impl RunReport {
         if self.facts.outdated.is_some() {
             return Some("Not resumed: the cluster is not as this run has left it".to_owned());
         }
+        if self.facts.leaves_node && self.invocation.is_of_operator {
+            return Some("The run continues in a pod on another node".to_owned());
+        }
         if let Some(host) = self.api_down.as_ref().filter(|_| self.result != State::Finished) {
             return Some(format!(
                 "The API server on {host} is down: read 'journalctl -u kubelet' there, or roll back, which needs no API"

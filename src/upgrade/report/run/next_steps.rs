@@ -77,6 +77,7 @@ impl RunReport {
         match self.result {
             State::Finished => self.settings_step().or_else(back),
             State::Running => None,
+            _ if self.facts.leaves_node => None,
             _ if self.invocation.is_of_operator => back(),
             _ if self.facts.outdated.is_some() || self.has_switched_back() => None,
             _ if self.has_taken_back() && self.has_reconfigured_others() => self.settings_step(),
