@@ -291,7 +291,7 @@ fn variables(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Map<String, Json> {
         set("hooks_dir", format!("{FILES}/hooks").into());
     }
     if let Some(window) = &spec.window {
-        let zone = window.time_zone.as_deref().unwrap_or("UTC");
+        let zone = window.zone().unwrap_or("UTC");
         let window = json!({"days": window.days, "start": window.start, "end": window.end,
             "except": window.except, "timezone": zone});
         set("maintenance_window", window);

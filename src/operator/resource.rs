@@ -139,6 +139,15 @@ pub(crate) struct Window {
     pub except: Option<Vec<Freeze>>,
     /// Time zone, such as `Europe/Berlin`. Default: UTC.
     pub time_zone: Option<String>,
+    /// The same as `timeZone`, spelt as in the setting `maintenance_window`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timezone: Option<String>,
+}
+
+impl Window {
+    pub(super) fn zone(&self) -> Option<&str> {
+        self.time_zone.as_deref().or(self.timezone.as_deref())
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]

@@ -135,8 +135,8 @@ fn batches(batches: &[Json]) -> Result<(), String> {
 }
 
 fn window_of(window: &Window) -> Result<window::Window, String> {
-    zone("spec.window.timeZone", window.time_zone.as_deref())?;
-    let zone = window.time_zone.as_deref().map(str::trim).filter(|zone| !zone.is_empty());
+    zone("spec.window.timeZone", window.zone())?;
+    let zone = window.zone().map(str::trim).filter(|zone| !zone.is_empty());
     let settings = window::Settings {
         days: &window.days,
         start: window.start.as_deref(),
