@@ -17,6 +17,10 @@ use crate::upgrade::options::OPERATOR_RUN;
 const WORK: &str = "/work";
 /// Argument with which a container only creates a directory.
 pub(super) const CREATE_DIRECTORY: &str = "--create-directory";
+/// Command of a Job that only checks, and its [`COMPONENT`].
+pub(super) const PRECHECK: &str = "precheck";
+const PRECHECK_SECONDS: u32 = 1800;
+const COMPONENT: &str = "app.kubernetes.io/component";
 const FILES: &str = "/etc/kup-play";
 /// Time for which the Jobs, and with them the logs, are kept.
 const KEPT: u32 = 14 * 24 * 3600;
@@ -56,9 +60,42 @@ pub(super) async fn create(
     image: &str,
     upgraded: &[String],
 ) -> Result<(), ApiError> {
+    submit(api, upgrade, object(upgrade, run, image, upgraded)).await
+}
+
+/// Creates the Job that only checks an upgrade. It leaves the volume to the runs.
+pub(super) async fn create_precheck(
+    api: &Api,
+    upgrade: &ClusterUpgrade,
+    run: &UpgradeRun,
+    image: &str,
+) -> Result<(), ApiError> {
+    let mut job = object(upgrade, run, image, &[]);
+    for labels in ["/metadata/labels", "/spec/template/metadata/labels"] {
+        if let Some(labels) = job.pointer_mut(labels) {
+            labels[COMPONENT] = PRECHECK.into();
+        }
+    }
+    job["spec"]["activeDeadlineSeconds"] = PRECHECK_SECONDS.into();
+
+    let mut variables = variables(upgrade, run);
+    variables.retain(|name, _| name != "kube_version" && name != OPERATOR_RUN);
+    let pod = &mut job["spec"]["template"]["spec"];
+    pod["volumes"][0] = json!({"name": "work", "emptyDir": {}});
+    pod["terminationGracePeriodSeconds"] = 0.into();
+    pod["containers"][0]["args"] =
+        json!(command(upgrade, &[PRECHECK, "--to", &run.target], variables));
+    submit(api, upgrade, job).await
+}
+
+/// Deletes the Jobs that have checked an upgrade, or still do.
+pub(super) async fn delete_prechecks(api: &Api, upgrade: &ClusterUpgrade) -> Result<(), ApiError> {
+    delete_all(api, upgrade, |job| job.metadata.label(COMPONENT) == Some(PRECHECK)).await
+}
+
+async fn submit(api: &Api, upgrade: &ClusterUpgrade, mut job: Json) -> Result<(), ApiError> {
     let namespace = upgrade.namespace().unwrap_or_default();
     let jobs = CollectionPath::new("batch/v1", Some(&namespace), "jobs")?;
-    let mut job = object(upgrade, run, image, upgraded);
     JobSettings::read(api, &namespace).await?.apply(&mut job["spec"]["template"]["spec"]);
     match api.create(&jobs, &job).await {
         // The response to an earlier request was lost, or another object has a Job of this name. The next look
@@ -84,11 +121,19 @@ pub(super) async fn delete(api: &Api, namespace: &str, name: &str) -> Result<(),
 
 /// Deletes the failed Jobs of an upgrade, for which alerts would keep firing after its success.
 pub(super) async fn delete_failed(api: &Api, upgrade: &ClusterUpgrade) -> Result<(), ApiError> {
+    delete_all(api, upgrade, |job| job.has_condition("Failed")).await
+}
+
+async fn delete_all(
+    api: &Api,
+    upgrade: &ClusterUpgrade,
+    is_meant: fn(&Workload) -> bool,
+) -> Result<(), ApiError> {
     let namespace = upgrade.namespace().unwrap_or_default();
     let own =
         Query::default().with_labels(&format!("{UPGRADE_LABEL}={}", label(&upgrade.name_any())));
     let jobs: Vec<Workload> = workload::list(api, Kind::Job, Some(&namespace), &own).await?;
-    for job in jobs.iter().filter(|job| job.has_condition("Failed")) {
+    for job in jobs.iter().filter(|job| is_meant(job)) {
         delete(api, &namespace, &job.metadata.name).await?;
     }
     Ok(())
@@ -99,7 +144,7 @@ fn object(upgrade: &ClusterUpgrade, run: &UpgradeRun, image: &str, upgraded: &[S
     let is_own_cluster = spec.kubeconfig.is_none();
     let labels = json!({
         "app.kubernetes.io/name": "kup-play",
-        "app.kubernetes.io/component": "upgrade",
+        COMPONENT: "upgrade",
         UPGRADE_LABEL: label(&upgrade.name_any()),
     });
     let mut env = vec![
@@ -238,16 +283,7 @@ fn arguments(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Vec<String> {
         _ if spec.rollback.is_some() => "upgrade-or-rollback.yml",
         _ => "upgrade.yml",
     };
-    let inventory = match (&spec.inventory, &spec.kubeconfig) {
-        (Some(_), _) => format!("{FILES}/inventory"),
-        (None, Some(_)) => format!("cluster:{FILES}/kubeconfig/kubeconfig"),
-        (None, None) => "cluster:".to_owned(),
-    };
-    let user = spec.ssh.user.as_deref().unwrap_or("root");
-    let variables = Json::Object(variables(upgrade, run)).to_string();
-    let words =
-        ["operator", "start", "--", playbook, "-i", &inventory, "-u", user, "-e", &variables];
-    let mut words: Vec<_> = words.map(str::to_owned).into();
+    let mut words = command(upgrade, &[playbook], variables(upgrade, run));
     // Tags leave out phases.
     let skipped =
         [("backup", spec.backup_before_upgrade), ("verify", spec.health_check_after_upgrade)];
@@ -255,6 +291,22 @@ fn arguments(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Vec<String> {
         words.extend(["--skip-tags".to_owned(), (*tag).to_owned()]);
     }
     words
+}
+
+/// Returns the arguments of a pod that runs a playbook or a command on the upgrade's hosts.
+fn command(upgrade: &ClusterUpgrade, work: &[&str], variables: Map<String, Json>) -> Vec<String> {
+    let spec = &upgrade.spec;
+    let inventory = match (&spec.inventory, &spec.kubeconfig) {
+        (Some(_), _) => format!("{FILES}/inventory"),
+        (None, Some(_)) => format!("cluster:{FILES}/kubeconfig/kubeconfig"),
+        (None, None) => "cluster:".to_owned(),
+    };
+    let user = spec.ssh.user.as_deref().unwrap_or("root");
+    let variables = Json::Object(variables).to_string();
+
+    let words =
+        [&["operator", "start", "--"], work, &["-i", &inventory, "-u", user, "-e", &variables]];
+    words.concat().into_iter().map(str::to_owned).collect()
 }
 
 fn variables(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Map<String, Json> {

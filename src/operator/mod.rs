@@ -8,6 +8,7 @@ mod job_state;
 mod leader;
 pub(crate) mod manifests;
 pub(crate) mod pod;
+mod precheck;
 mod references;
 mod report;
 mod resource;
@@ -194,7 +195,7 @@ async fn reconcile(cached: Arc<DynamicObject>, operator: Arc<Operator>) -> Resul
     }
     let (pause, _starting) = match status.current_run().cloned() {
         Some(run) => (operator.follow(&object, &upgrade, &run, &mut status).await?, None),
-        None => operator.start_if_due(&upgrade, &mut status).await?,
+        None => operator.start_if_due(&object, &upgrade, &mut status).await?,
     };
     operator.save(&object, status).await?;
     Ok(Action::requeue(pause))
@@ -205,6 +206,7 @@ impl Operator {
     /// been saved.
     async fn start_if_due(
         &self,
+        object: &DynamicObject,
         upgrade: &ClusterUpgrade,
         status: &mut UpgradeStatus,
     ) -> Result<(Duration, Option<MutexGuard<'_, ()>>), Error> {
@@ -230,6 +232,7 @@ impl Operator {
         let target = match start {
             Start::Now(target) => target,
             Start::Later(time) => {
+                self.precheck(object, upgrade, status).await?;
                 let pause = time.and_then(|time| Duration::try_from(time.duration_since(now)).ok());
                 return Ok((pause.unwrap_or(NEEDS).clamp(Duration::from_secs(1), NEEDS), None));
             }
@@ -239,9 +242,13 @@ impl Operator {
             Ok(clearance) => clearance,
             Err(reason) => {
                 status.set(Phase::Waiting, reason);
+                if upgrade.spec.wave_delay.is_some() {
+                    self.precheck(object, upgrade, status).await?;
+                }
                 return Ok((PROGRESS, None));
             }
         };
+        job::delete_prechecks(&self.api, upgrade).await?;
         let starting = self.starting.lock().await;
         // Another run may have started since.
         let all = self.upgrades.list(&ListParams::default()).await?.items;

@@ -15,11 +15,12 @@ use rustix::process::{Pid, Signal, geteuid, kill_process};
 use serde_json::Value as Json;
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::job::CREATE_DIRECTORY;
+use super::job::{CREATE_DIRECTORY, PRECHECK};
 use crate::exit_code;
 use crate::journal::{State, Store, Summary};
 use crate::kubernetes::run_result::Verdict;
 use crate::upgrade::options::OPERATOR_RUN;
+use crate::upgrade::precheck::{Finding, Id, Report};
 use crate::upgrade::report::RunReport;
 use kup_host::hinted;
 use kup_host::private_directory::{self, Own};
@@ -29,6 +30,8 @@ pub(super) const NEEDS_ROOT: u8 = 77;
 /// Line between the log and the report.
 pub(super) const REPORT_TITLE: &str = "== Report of the run";
 
+/// Columns of the findings in the log.
+const WIDTH: usize = 120;
 /// Time between two looks at the run of an earlier pod.
 const PAUSE: Duration = Duration::from_secs(2);
 /// File in which the kubelet expects the reason for the end, and the number of bytes that it reads.
@@ -44,6 +47,10 @@ pub(crate) fn run(arguments: Vec<OsString>) -> Result<u8> {
         // The next container reports a volume that it cannot use.
         let _ = fs::create_dir(directory);
         return Ok(0);
+    }
+
+    if arguments.first().is_some_and(|command| command == PRECHECK) {
+        return precheck(&arguments);
     }
 
     let run = std::env::var("KUP_PLAY_RUN").unwrap_or_default();
@@ -85,6 +92,36 @@ pub(crate) fn run(arguments: Vec<OsString>) -> Result<u8> {
         println!("\n{REPORT_TITLE}\n{}", report.text().trim_end());
     }
     Ok(code)
+}
+
+/// Runs the precheck, and ends with the first finding that would stop the run.
+fn precheck(arguments: &[OsString]) -> Result<u8> {
+    let program = std::env::current_exe().context("cannot find kup-play's own binary")?;
+    let mut command = std::process::Command::new(program);
+    let output =
+        command.args(arguments).args(["--format", "json"]).stderr(Stdio::inherit()).output();
+    let output = output.context("cannot start the precheck")?;
+
+    let problem = match serde_json::from_slice::<Report>(&output.stdout) {
+        Ok(report) => {
+            print!("{}", report.text(WIDTH, ""));
+            // A person could still give the password, but a run of the operator cannot.
+            let stops =
+                |finding: &&Finding| finding.stops() || finding.id == Id::BackupPasswordMissing;
+            report.findings.iter().find(stops).map(Finding::line)
+        }
+        Err(_) => {
+            let document = serde_json::from_slice::<Json>(&output.stdout).unwrap_or_default();
+            Some(document["error"].as_str().unwrap_or("it has ended without a result").to_owned())
+        }
+    };
+    let Some(problem) = problem else { return Ok(0) };
+
+    println!("{problem}");
+    if let Ok(mut file) = OpenOptions::new().write(true).open(TERMINATION_LOG.0) {
+        let _ = file.write_all(crate::terminal::on_one_line(&problem).as_bytes());
+    }
+    Ok(exit_code::FAILED)
 }
 
 /// Returns the result as JSON, unless the process has ended before its run could begin or continue.

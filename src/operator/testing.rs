@@ -90,8 +90,12 @@ impl Cluster {
         self.put(path, object);
     }
 
-    /// Paths of the Jobs.
+    /// Paths of the Jobs of runs.
     pub(super) fn jobs(&self) -> Vec<String> {
+        self.all_jobs().into_iter().filter(|path| !path.contains("-precheck-")).collect()
+    }
+
+    pub(super) fn all_jobs(&self) -> Vec<String> {
         let state = self.0.lock().expect("not poisoned");
         state.objects.keys().filter(|path| path.starts_with(JOBS)).cloned().collect()
     }

@@ -98,6 +98,39 @@ async fn missing_objects_are_reported_until_they_exist() {
     assert!(status["message"].as_str().is_some_and(|text| text.starts_with("starts at ")));
 }
 
+#[tokio::test]
+async fn scheduled_upgrade_is_checked_when_it_is_applied() {
+    let cluster = Cluster::new();
+    let schedule = json!({"schedule": {"cron": "@yearly"}});
+    cluster.apply("prod", schedule.clone());
+    cluster.settle("prod").await;
+    let [first] = &cluster.all_jobs()[..] else { panic!("one Job") };
+
+    cluster.put_pod(first, "Failed", 2);
+    let status = cluster.settle("prod").await;
+    assert_eq!(status["phase"], "Waiting");
+    assert!(
+        status["message"].as_str().is_some_and(|text| text.starts_with("the precheck has failed")),
+        "{status}"
+    );
+
+    // A new spec gets a new check.
+    cluster.apply("prod", schedule);
+    let status = cluster.settle("prod").await;
+    assert!(
+        status["message"].as_str().is_some_and(|text| text.starts_with("starts at ")),
+        "{status}"
+    );
+    let [second] = &cluster.all_jobs()[..] else { panic!("one Job") };
+    assert_ne!(first, second);
+
+    // A check that has not ended does not delay the run.
+    let start = ago(SignedDuration::from_secs(5));
+    cluster.change(&format!("{UPGRADES}/prod"), |prod| prod["status"]["nextStart"] = start);
+    assert_eq!(cluster.settle("prod").await["phase"], "Running");
+    assert_eq!(cluster.all_jobs(), cluster.jobs());
+}
+
 /// Upgrades a cluster whose first pod is stopped. The operator is killed after each number of requests.
 #[tokio::test]
 async fn killed_operator_continues_at_every_request() {

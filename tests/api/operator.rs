@@ -46,7 +46,24 @@ fn upgrade_waits_for_its_schedule_once_that_is_valid() {
     cluster.apply(&upgrade("schedule", json!({"cron": start.strftime("%M %H * * *").to_string()})));
     let status = wait_for_phase(&cluster, "Waiting");
     assert_eq!(status["nextStart"], start.strftime("%FT%H:%M:00Z").to_string(), "{status:#}");
-    assert_eq!(cluster.list(Kind("batch/v1", "Job")).len(), 0);
+    let jobs = cluster.list(Kind("batch/v1", "Job"));
+    let [job] = &jobs[..] else { panic!("{jobs:#?}") };
+    assert_eq!(job["metadata"]["labels"]["app.kubernetes.io/component"], "precheck");
+}
+
+#[test]
+fn precheck_of_a_job_finds_what_would_stop_its_run() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1"]);
+    let check = hosts.user(&cluster).args("operator start -- precheck --to");
+
+    check.arg(new()).run();
+    check.arg("1.30").code(2).run().assert_message("1.30");
+    check
+        .arg(new())
+        .args("-e backup_encrypt=true")
+        .code(2)
+        .run()
+        .assert_message("without a vault password");
 }
 
 #[test]
