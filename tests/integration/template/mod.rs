@@ -332,3 +332,21 @@ fn long_cycle_is_reported_with_its_names() {
     let message = error(&cycle, "'{{ v0 }}'").message;
     assert_eq!(message, "recursive loop detected in template: v118 -> v119 -> v120 -> v118");
 }
+
+#[test]
+fn only_a_string_can_be_in_a_string() {
+    let variables = "target: 1.30\ninstalled: Kubernetes v1.31.4";
+    for condition in [
+        "target in installed",
+        "target not in 'v1.31'",
+        "[1] in installed",
+        "target is in installed",
+    ] {
+        let message = error(variables, &format!("\"{{{{ {condition} }}}}\"")).message;
+        assert!(message.contains("requires string as left operand"), "{condition}: {message}");
+    }
+    assert_eq!(
+        render(variables, "\"{{ [target | string in installed, target in [1.3]] }}\""),
+        json!([true, true])
+    );
+}

@@ -172,6 +172,9 @@ fn is_member(
         // Fails unless it is the result of an inline `if` without `else`.
         minijinja::tests::is_in(state, item, item)?;
     }
+    if container.as_str().is_some() && !item.is_undefined() {
+        return Ok(python::contains(container, item)?);
+    }
     if container.downcast_object_ref::<NameList>().is_some() {
         return Ok(python::position(container, item)?.is_some());
     }

@@ -323,7 +323,10 @@ pub(super) fn sort_by_key<T>(
 /// Evaluates Python's `item in container`.
 pub(super) fn contains(container: &Value, item: &Value) -> Result<bool, TemplateError> {
     Ok(match (container.kind(), container.as_str()) {
-        (_, Some(text)) => item.as_str().is_some_and(|part| text.contains(part)),
+        (_, Some(text)) => text.contains(item.as_str().ok_or_else(|| {
+            let kind = type_name(item);
+            TemplateError::new(format!("'in <string>' requires string as left operand, not {kind}"))
+        })?),
         (ValueKind::Map, _) => {
             !container.get_item(item).map_err(|error| convert_error(&error))?.is_undefined()
         }

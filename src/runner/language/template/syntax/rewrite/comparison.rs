@@ -45,9 +45,11 @@ impl Comparison {
         let gap = &left[..left.len() - bare.len()];
         let bare = bare.trim_end_matches(' ');
 
-        // A literal is short, and minijinja reports a missing side.
+        // A literal list is short, a string is the only item that another one can have, and minijinja reports a missing side.
+        let is_literal = |side: &str| side.starts_with(['\'', '"']);
         let is_plain = bare.is_empty()
-            || right.trim_start().chars().next().is_none_or(|first| "['\"".contains(first));
+            || right.trim_start().chars().next().is_none_or(|first| first == '[')
+            || is_literal(bare) && is_literal(right.trim_start());
         let lines = "\n".repeat(out[place.clone()].matches('\n').count());
         let rewritten = match *word {
             "in" | "not" if is_plain => return,
