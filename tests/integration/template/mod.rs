@@ -350,3 +350,20 @@ fn only_a_string_can_be_in_a_string() {
         json!([true, true])
     );
 }
+
+#[test]
+fn loop_can_change_its_items_whatever_their_origin() {
+    let variables = "text: \"a: 1\\n---\\na: 2\\n\"\nlist: [{a: 1}, {a: 2}]";
+    for source in [
+        "text | from_yaml_all",
+        "(text | from_yaml_all)",
+        "list",
+        "list | select",
+        "[{'a': 1}, {'a': 2}]",
+    ] {
+        let template = format!(
+            "\"{{% for d in {source} %}}{{% set _ = d.update(b=1) %}}{{{{ d | join }}}} {{% endfor %}}\""
+        );
+        assert_eq!(render(variables, &template), json!("ab ab "), "{source}");
+    }
+}

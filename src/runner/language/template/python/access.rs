@@ -147,7 +147,7 @@ fn slice(call: &mut Call) -> Result<Value, TemplateError> {
 /// The value of `{% for … in value %}`.
 fn iterated(call: &mut Call) -> Result<Value, TemplateError> {
     let value = call.value()?;
-    Ok(python::collection_in(value).unwrap_or_else(|| value.clone()))
+    super::mutable::for_loop(call, python::collection_in(value).unwrap_or_else(|| value.clone()))
 }
 
 /// The operators `<`, `<=`, `>` and `>=`.

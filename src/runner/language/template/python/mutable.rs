@@ -23,7 +23,8 @@ pub(crate) fn mutable(call: &mut Call) -> Result<Value, TemplateError> {
     let value = call.value()?;
     let copy = match value.kind() {
         _ if value.downcast_object_ref::<List>().is_some() => value.clone(),
-        _ if is_stored(value) && call.state.lookup(IS_CHANGING).is_some() => deep_copy(value)?,
+        _ if is_stored(value) && is_changing(call) => deep_copy(value)?,
+        ValueKind::Iterable if is_changing(call) => deep_copy(&Value::from(python::items(value)?))?,
         ValueKind::Seq if is_stored(value) => List::value(python::items(value)?),
         // The sum of two lists.
         ValueKind::Iterable => List::value(python::items(value)?),
@@ -38,6 +39,20 @@ pub(crate) fn mutable(call: &mut Call) -> Result<Value, TemplateError> {
         0..=python::MAX_DEPTH => Ok(copy),
         _ => Err(TemplateError::new("the value is nested too deeply")),
     }
+}
+
+/// Returns the value of a loop, with mutable items if the template changes lists or dictionaries.
+pub(super) fn for_loop(call: &Call, value: Value) -> Result<Value, TemplateError> {
+    match value.kind() {
+        ValueKind::Seq | ValueKind::Iterable if address(&value).is_none() && is_changing(call) => {
+            deep_copy(&Value::from(python::items(&value)?))
+        }
+        _ => Ok(value),
+    }
+}
+
+fn is_changing(call: &Call) -> bool {
+    call.state.lookup(IS_CHANGING).is_some()
 }
 
 /// Name that only [`Variables`] define.

@@ -211,7 +211,8 @@ impl<'a> Writer<'a> {
 
     /// Rewrites the value that a loop iterates over, up to the loop's condition.
     fn iterated(&mut self) -> String {
-        let plain = self.kind(0) != Some(TokenKind::Name);
+        let plain =
+            self.kind(0) != Some(TokenKind::Name) && !matches!(self.word(0), Some("(" | "["));
         let first = self.expression(&[",", "if"]);
         match self.word(0) {
             Some(",") => format!(" ({first}{})", self.expression(&["if"])),
