@@ -367,3 +367,25 @@ fn loop_can_change_its_items_whatever_their_origin() {
         assert_eq!(render(variables, &template), json!("ab ab "), "{source}");
     }
 }
+
+#[test]
+fn date_and_time_of_a_moment_are_not_strings() {
+    let variables = "end: '2027-03-01 10:00:00'\nstart: '2027-02-01 22:00:00'";
+    for (expression, expected) in [
+        ("((end | to_datetime).date() - (start | to_datetime).date()).days", json!(28)),
+        ("[end | to_datetime] | to_json", json!("[\"2027-03-01T10:00:00\"]")),
+        ("(end | to_datetime).date().day | default(0)", json!(1)),
+        ("(end | to_datetime).date().strftime('%d.%m. %H')", json!("01.03. 00")),
+        ("(end | to_datetime).time() < (start | to_datetime).time()", json!(true)),
+        (
+            "(end | to_datetime).date() ~ ' ' ~ (end | to_datetime).time().hour",
+            json!("2027-03-01 10"),
+        ),
+    ] {
+        assert_eq!(
+            render(variables, &format!("\"{{{{ {expression} }}}}\"")),
+            expected,
+            "{expression}"
+        );
+    }
+}

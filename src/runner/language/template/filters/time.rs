@@ -76,7 +76,8 @@ impl Object for Span {
 fn difference(call: &mut Call) -> Result<Value, TemplateError> {
     let (a, b) = (call.value()?, call.need("b")?);
     let moment = |value: &Value| value.downcast_object_ref::<Moment>().copied();
-    let (Some(later), Some(earlier)) = (moment(a), moment(b)) else {
+    let is_pair = |(a, b): &(Moment, Moment)| a.part == b.part && a.part != Part::Time;
+    let Some((later, earlier)) = moment(a).zip(moment(b)).filter(is_pair) else {
         return Err(TemplateError::new(format!(
             "unsupported operand type(s) for -: '{}' and '{}'",
             python::type_name(a),
@@ -89,16 +90,38 @@ fn difference(call: &mut Call) -> Result<Value, TemplateError> {
         .map_err(|_| TemplateError::new("the times are too far apart"))
 }
 
-/// A date and time, like Python's `datetime.datetime`.
+/// The part of a [`Moment`] that counts: Python's `datetime`, `date` or `time`.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Part {
+    Whole,
+    Date,
+    Time,
+}
+
+/// A date and time, or one of them.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Moment {
     time: DateTime,
     offset: Option<Offset>,
+    part: Part,
 }
 
 impl Moment {
     pub(crate) fn without_zone(time: DateTime) -> Self {
-        Self { time, offset: None }
+        Self { time, offset: None, part: Part::Whole }
+    }
+
+    fn date(self) -> Self {
+        Self { time: self.time.date().at(0, 0, 0, 0), offset: None, part: Part::Date }
+    }
+
+    /// Python gives a time the first day of 1900.
+    fn time(self) -> Self {
+        Self {
+            time: jiff::civil::date(1900, 1, 1).to_datetime(self.time.time()),
+            offset: None,
+            part: Part::Time,
+        }
     }
 
     /// Returns the time since another moment. The zones count if both have one.
@@ -115,7 +138,12 @@ impl Moment {
 
     /// Formats it like Python's `isoformat`, with microseconds only if they are not zero.
     fn iso(self, separator: char) -> String {
-        let mut text = self.time.strftime(&format!("%Y-%m-%d{separator}%H:%M:%S")).to_string();
+        let format = match self.part {
+            Part::Whole => format!("%Y-%m-%d{separator}%H:%M:%S"),
+            Part::Date => "%Y-%m-%d".to_owned(),
+            Part::Time => "%H:%M:%S".to_owned(),
+        };
+        let mut text = self.time.strftime(&format).to_string();
         let micro = self.time.subsec_nanosecond() / 1000;
         if micro != 0 {
             text += &format!(".{micro:06}");
@@ -149,7 +177,7 @@ impl Moment {
             false => self.offset,
         };
         parts.assert_all_used()?;
-        Ok(Self { time: time.map_err(failed)?, offset })
+        Ok(Self { time: time.map_err(failed)?, offset, ..self })
     }
 }
 
@@ -160,6 +188,9 @@ impl Object for Moment {
 
     fn get_value(self: &Arc<Self>, key: &Value) -> Option<Value> {
         Some(match key.as_str()? {
+            python::AS_JSON => Value::from(self.iso('T')),
+            "year" | "month" | "day" if self.part == Part::Time => return None,
+            "hour" | "minute" | "second" | "microsecond" if self.part == Part::Date => return None,
             "year" => Value::from(self.time.year()),
             "month" => Value::from(self.time.month()),
             "day" => Value::from(self.time.day()),
@@ -180,8 +211,8 @@ impl Object for Moment {
         Ok(Value::from(match (method, arguments) {
             ("strftime", [format]) => self.strftime(&python::text(format))?,
             ("isoformat", []) => self.iso('T'),
-            ("date", []) => self.time.date().to_string(),
-            ("time", []) => self.time.time().to_string(),
+            ("date", []) if self.part == Part::Whole => return Ok(Value::from_object(self.date())),
+            ("time", []) if self.part == Part::Whole => return Ok(Value::from_object(self.time())),
             ("weekday", []) => return Ok(Value::from(self.time.weekday().to_monday_zero_offset())),
             ("isoweekday", []) => {
                 return Ok(Value::from(self.time.weekday().to_monday_one_offset()));
@@ -192,7 +223,7 @@ impl Object for Moment {
             ("astimezone", []) => {
                 let local = self.zoned()?.with_time_zone(TimeZone::system());
                 let offset = Some(local.offset());
-                return Ok(Value::from_object(Self { time: local.datetime(), offset }));
+                return Ok(Value::from_object(Self { time: local.datetime(), offset, ..**self }));
             }
             ("replace", _) => {
                 let (parts,) = from_args(arguments)?;
@@ -203,7 +234,8 @@ impl Object for Moment {
     }
 
     fn custom_cmp(self: &Arc<Self>, other: &DynObject) -> Option<Ordering> {
-        other.downcast_ref::<Self>().map(|other| self.since(*other).cmp(&SignedDuration::ZERO))
+        let other = other.downcast_ref::<Self>().filter(|other| other.part == self.part)?;
+        Some(self.since(*other).cmp(&SignedDuration::ZERO))
     }
 
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -273,7 +305,7 @@ fn to_datetime(call: &mut Call) -> Result<Value, TemplateError> {
         });
         let parsed = BrokenDownTime::parse(&format, &text).ok()?;
         let offset = parsed.offset().or(is_utc.then_some(Offset::UTC));
-        Some(Moment { time: time_of(parsed)?, offset })
+        Some(Moment { time: time_of(parsed)?, offset, part: Part::Whole })
     });
     found.map(Value::from_object).ok_or_else(|| {
         TemplateError::new(format!(

@@ -149,7 +149,11 @@ impl JsonStyle<'_> {
                     self.write(out, item, depth + 1)
                 })?;
             }
-            _ => self.text(out, &python::text(value)),
+            _ => {
+                let own =
+                    value.as_object().and_then(|object| object.get_value(&python::AS_JSON.into()));
+                self.text(out, &python::text(own.as_ref().unwrap_or(value)));
+            }
         }
         Ok(())
     }

@@ -104,6 +104,9 @@ pub fn text(value: &Value) -> String {
     }
 }
 
+/// Attribute of an object, such as a time, with the string that `to_json` writes for it.
+pub(crate) const AS_JSON: &str = "__json";
+
 /// Formats a value like Python's `repr(value)`.
 pub fn repr(value: &Value) -> String {
     let mut out = String::new();
