@@ -282,10 +282,11 @@ fn facts(manager: &Manager, host: &str) -> Value {
 
 /// Returns the emulated version of ansible-core. Playbooks check it.
 fn version(reported: Option<Version>) -> Value {
-    let (minor, full) =
-        if reported == Some(Version::V2_19) { (19, "2.19.0") } else { (18, "2.18.0") };
+    // The patch versions that the results were compared with.
+    let (minor, revision) = if reported == Some(Version::V2_19) { (19, 15) } else { (18, 20) };
+    let full = format!("2.{minor}.{revision}");
     minijinja::context! {
-        full => full, major => 2, minor => minor, revision => 0, string => full,
+        full => full.clone(), major => 2, minor => minor, revision => revision, string => full,
     }
 }
 
