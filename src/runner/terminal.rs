@@ -62,11 +62,13 @@ pub fn lines_and_commands(text: &str) -> impl Iterator<Item = (&str, bool)> {
     })
 }
 
+/// Returns whether a character can hide or forge text: a control character, or one that reverses the writing direction.
+pub(crate) fn disguises(character: char) -> bool {
+    character.is_control() || matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
 fn escape(text: &str, is_allowed: impl Fn(char) -> bool) -> Cow<'_, str> {
-    let is_unsafe = |c: char| {
-        let reverses = matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-        (c.is_control() || reverses) && !is_allowed(c)
-    };
+    let is_unsafe = |c: char| disguises(c) && !is_allowed(c);
     if !text.contains(is_unsafe) {
         return text.into();
     }

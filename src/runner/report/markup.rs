@@ -2,6 +2,8 @@
 
 use minijinja::{Environment, Value, escape_formatter};
 
+use crate::terminal::disguises;
+
 /// Returns an environment whose templates write only characters that XML and HTML allow. The name of a
 /// template selects its escaping.
 pub fn environment() -> Environment<'static> {
@@ -21,5 +23,18 @@ fn allowed(text: &str) -> String {
 }
 
 fn is_forbidden(character: char) -> bool {
-    !matches!(character, '\t' | '\n' | '\r' | ' '..='\u{7e}' | '\u{a0}'..='\u{fffd}' | '\u{10000}'..)
+    let is_invalid = matches!(character, '\u{fffe}' | '\u{ffff}');
+    is_invalid || disguises(character) && !matches!(character, '\t' | '\n' | '\r')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_cannot_reverse_what_follows_it() {
+        let values = minijinja::context! { text => "a\u{202e}b\u{1b}[31m<\nש" };
+        let page = environment().render_named_str("plan.html", "{{ text }}", values);
+        assert_eq!(page.expect("a page"), "a\u{fffd}b&lt;\nש");
+    }
 }
