@@ -1,7 +1,7 @@
 //! The names that people give the groups of their nodes, such as `masters` and `k8s-workers`.
 
 use super::{CONTROL_PLANES, WORKERS};
-use crate::inventory::Inventory;
+use crate::inventory::{Inventory, is_localhost};
 use crate::source::Error;
 use crate::template::{Variable, from_json};
 
@@ -11,6 +11,9 @@ pub(crate) const ROLE_FROM: &str = "kup_play_role_from";
 /// Words that mark a group as one of Kubernetes.
 const PRODUCT: [&str; 4] = ["k8s", "kube", "kubeadm", "kubernetes"];
 
+/// Ansible's terms for the machine on which it runs. Such a group counts only if no other has the control plane, and if
+/// it has other hosts than `localhost`.
+const AMBIGUOUS: [&str; 2] = ["control", "controller"];
 /// Words that say nothing about the role.
 const OTHER: [&str; 13] = [
     "additional",
@@ -72,21 +75,33 @@ fn choose(inventory: &Inventory, wanted: &str) -> Vec<String> {
         .filter(|group| role(group) == Some(wanted) && !inventory.group_hosts(group).is_empty());
     let is_marked = |group: &String| words(group).any(|word| PRODUCT.contains(&word.as_str()));
     let (marked, plain): (Vec<_>, Vec<_>) = groups.map(str::to_owned).partition(is_marked);
-    if marked.is_empty() { plain } else { marked }
+    if !marked.is_empty() {
+        return marked;
+    }
+
+    let (mut ambiguous, clear): (Vec<_>, Vec<_>) =
+        plain.into_iter().partition(|group| AMBIGUOUS.contains(&core_of(group).as_str()));
+    ambiguous.retain(|group| !inventory.group_hosts(group).iter().all(|host| is_localhost(host)));
+    if clear.is_empty() { ambiguous } else { clear }
 }
 
 fn words(group: &str) -> impl Iterator<Item = String> {
     group.split(['-', '_']).map(str::to_lowercase)
 }
 
-fn role(group: &str) -> Option<&'static str> {
+/// Returns the words of a name that tell the role, without a final `node`.
+fn core_of(group: &str) -> String {
     let words: Vec<_> = words(group).filter(|word| !PRODUCT.contains(&word.as_str())).collect();
     let name: String = words
         .iter()
         .map(|word| word.trim_end_matches('s'))
         .filter(|word| !OTHER.contains(word))
         .collect();
-    match name.strip_suffix("node").filter(|rest| !rest.is_empty()).unwrap_or(&name) {
+    name.strip_suffix("node").filter(|rest| !rest.is_empty()).unwrap_or(&name).to_owned()
+}
+
+fn role(group: &str) -> Option<&'static str> {
+    match core_of(group).as_str() {
         "control" | "controller" | "controlplane" | "cp" | "master" => Some(CONTROL_PLANES),
         "agent" | "minion" | "node" | "slave" | "worker" => Some(WORKERS),
         _ => None,
@@ -96,6 +111,23 @@ fn role(group: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn machine_of_the_operator_is_not_a_control_plane_node() {
+        let chosen = |hosts: &[(&str, &str)]| {
+            let mut inventory = Inventory::default();
+            for (host, group) in hosts {
+                inventory.declare_host(host, group, None);
+                inventory.complete(&[(*group).to_owned()], &[(*host).to_owned()]).expect("a group");
+            }
+            choose(&inventory, CONTROL_PLANES)
+        };
+
+        assert_eq!(chosen(&[("localhost", "control_node")]), [""; 0]);
+        assert_eq!(chosen(&[("bastion", "control_node"), ("cp1", "masters")]), ["masters"]);
+        assert_eq!(chosen(&[("cp1", "control_nodes")]), ["control_nodes"]);
+        assert_eq!(chosen(&[("localhost", "master")]), ["master"]);
+    }
 
     #[test]
     fn only_groups_of_kubernetes_have_a_role() {
