@@ -411,7 +411,6 @@ fn task_errors_name_their_place() {
             "duplicate loop in task: loop and with_items",
         ),
         ("- command: ls\n  loop: abc", "4:13", "it requires a list"),
-        ("- command: ls\n  loop:", "4:7", "you must specify a value when using loop"),
         ("- command: ls\n  loop_control: {labl: x}", "4:22", "did you mean 'label'?"),
         ("- command: ls\n  loop_control: x", "4:21", "must be specified as a dictionary"),
         (

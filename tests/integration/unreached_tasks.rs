@@ -86,11 +86,11 @@ fn hooks_stay_strict() {
 }
 
 #[test]
-fn missing_vars_file_is_a_warning_only_for_ansible_playbook() {
+fn missing_vars_file_is_a_warning() {
     let play =
         "- {hosts: localhost, gather_facts: false, vars_files: [none.yml], tasks: [ping: ]}\n";
     let test = Test::new().playbook(play).stderr_contains("cannot find any of these vars_files");
-    test.code(1).run();
+    test.run();
     test.named("ansible-playbook").run();
 }
 

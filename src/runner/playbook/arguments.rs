@@ -59,8 +59,12 @@ impl Loader<'_> {
             return self.names.check_template(node);
         }
         for (name, value) in pairs {
-            known_argument(name, action, module)?;
-            self.check_argument(module, name, value)?;
+            match known_argument(name, action, module) {
+                Err(error) if module.declaration.quirks.ignores_unknown_arguments => {
+                    self.names.overlooked(error)?;
+                }
+                known => known.and_then(|()| self.check_argument(module, name, value))?,
+            }
         }
         if let Some(node) = &action.variable_arguments {
             return self.names.check_template(node);
@@ -148,7 +152,7 @@ fn validate(key: &Node, action: &Action, module: &Spec) -> Result<(), Error> {
         Some(Json::Object(map)) => map,
         _ => Map::new(),
     };
-    arguments.retain(|_, value| !value.is_null());
+    arguments.retain(|name, value| !value.is_null() && !module.ignores(name));
     if let (Some(node), Some(name)) = (&action.free_form, module.free_form) {
         arguments.insert(name.to_owned(), node.to_json());
     }

@@ -85,6 +85,11 @@ pub trait Names {
         Err(error)
     }
 
+    /// Handles a mistake that Ansible overlooks, and that does no harm. If it returns `Ok`, the playbook runs as with Ansible.
+    fn overlooked(&self, error: Error) -> Result<(), Error> {
+        self.task_error(error)
+    }
+
     /// Handles an error in the arguments of a task with these keywords, like [`Names::task_error`].
     fn argument_error(&self, error: Error, _keywords: &Keywords) -> Result<(), Error> {
         self.task_error(error)

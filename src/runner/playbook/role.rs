@@ -191,8 +191,10 @@ impl Loader<'_> {
             if is_keyword(text) {
                 self.check(text, value)?;
             } else if text != "role" {
-                if !is_variable_name(text) && !self.names.is_lenient() {
-                    return Err(key.span.error(format!("'{text}' is not a valid variable name")));
+                if !is_variable_name(text) {
+                    self.names.overlooked(
+                        key.span.error(format!("'{text}' is not a valid variable name")),
+                    )?;
                 }
                 self.names.check_template(value)?;
                 params.insert(text.to_owned(), Variable::Source(Arc::new(value.clone())));
@@ -394,7 +396,7 @@ impl Loader<'_> {
         if !files::is_role(&path) {
             let message = format!("cannot load the role '{name}': {} has no files", path.display());
             let error = node.span.error(message).with_help("a role has at least tasks/main.yml");
-            self.names.task_error(error)?;
+            self.names.overlooked(error)?;
         }
         Ok((name, path))
     }

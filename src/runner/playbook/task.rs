@@ -135,7 +135,9 @@ impl Loader<'_> {
             if name == "listen" && !context.handler {
                 return Err(unknown(key, "Task", []).with_help("use 'listen' only in handlers"));
             }
-            if name == "loop" && value.value == Yaml::Null && self.names.is_lenient() {
+            if name == "loop" && value.value == Yaml::Null {
+                self.names
+                    .overlooked(key.span.error("the loop is empty, so the task runs once"))?;
                 continue;
             }
             if name == "loop" || lookup.is_some() {

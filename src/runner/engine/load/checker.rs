@@ -136,6 +136,16 @@ impl Names for Checker<'_> {
         Ok(())
     }
 
+    fn overlooked(&self, error: source::Error) -> Result<(), source::Error> {
+        if self.settings.used_settings.is_some() {
+            return Err(error);
+        }
+        if self.settings.lists_like_ansible || !self.is_lenient() {
+            self.warn(error);
+        }
+        Ok(())
+    }
+
     fn argument_error(
         &self,
         error: source::Error,

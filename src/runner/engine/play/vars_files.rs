@@ -20,7 +20,7 @@ pub(super) fn may_need_facts(node: &Node) -> bool {
 }
 
 /// Reads an entry of `vars_files`: the first existing file of a list. Returns `None` if none is found, and that is not an
-/// error: under Ansible's names, or if it `is_early` and will be read again.
+/// error: outside of the built-in playbooks, or if it `is_early` and will be read again.
 pub(super) fn read(
     services: &Services,
     node: &Node,
@@ -43,7 +43,7 @@ pub(super) fn read(
     if is_early {
         return Ok(None);
     }
-    if !services.settings.is_lenient() {
+    if services.settings.used_settings.is_some() {
         return Err(Stop::Error(error));
     }
     services.warn(error);

@@ -105,9 +105,7 @@ impl Invocation {
         }
         let spec = found.run_by(());
         let (mut arguments, rendered) = render_arguments(task, &spec, templar, scope)?;
-        if services.settings.is_ansible && spec.declaration.quirks.ignores_unknown_arguments {
-            arguments.retain(|name, _| (spec.arguments)().contains(&name.as_str()));
-        }
+        arguments.retain(|name, _| !spec.ignores(name));
         check_arguments(task, &spec, &arguments)?;
         check_no_binary(&spec.declaration, &arguments)?;
         Ok(match found.run {

@@ -75,6 +75,11 @@ impl Spec {
 }
 
 impl<R> Spec<R> {
+    /// Returns whether an argument is unknown, and Ansible ignores it for this module.
+    pub fn ignores(&self, argument: &str) -> bool {
+        self.declaration.quirks.ignores_unknown_arguments && !(self.arguments)().contains(&argument)
+    }
+
     /// Returns the description with another way to run.
     pub const fn run_by<S>(&self, run: S) -> Spec<S> {
         Spec {
