@@ -182,3 +182,17 @@ fn long_list_of_unknown_hosts_gets_few_suggestions() {
 
     assert_eq!(output.unwrapped().matches("did you mean").count(), 5, "{output}");
 }
+
+#[test]
+fn endless_inputs_are_refused() {
+    let levels = (0..40).flat_map(|level| {
+        ["a", "b"].map(|side| format!("[{side}{level}:children]\na{0}\nb{0}\n", level + 1))
+    });
+    let test = Test::new().file("doubling", levels.collect::<String>() + "[a40]\nw1\n[b40]\nw2\n");
+
+    test.args("inventory -i doubling --graph")
+        .code(1)
+        .stderr_contains("the tree exceeds 64 MiB")
+        .run();
+    test.args("status --kubeconfig /dev/zero").code(1).stderr_contains("the limit of 64 MiB").run();
+}

@@ -37,14 +37,6 @@ pub fn read_file(path: &Path) -> io::Result<Vec<u8>> {
     read(File::open(path)?)
 }
 
-/// Fails if a file is larger than [`MAX_DATA`] bytes, before a library reads it without a limit.
-pub fn check_file(path: &Path) -> io::Result<()> {
-    match path.metadata() {
-        Ok(metadata) if metadata.len() > MAX_DATA as u64 => Err(too_large()),
-        _ => Ok(()),
-    }
-}
-
 fn too_large() -> io::Error {
     let reason = format!("it exceeds the limit of {} MiB", MAX_DATA >> 20);
     io::Error::new(io::ErrorKind::FileTooLarge, reason)

@@ -10,8 +10,15 @@ use kup_host::limits;
 
 /// Reads a kubeconfig, unless the file is too large to be one.
 pub fn read_kubeconfig(path: &Path) -> Result<Kubeconfig, KubeconfigError> {
-    limits::check_file(path).map_err(|error| KubeconfigError::ReadConfig(error, path.into()))?;
-    Kubeconfig::read_from(path).map(without_empty_context)
+    let unreadable = |error| KubeconfigError::ReadConfig(error, path.into());
+    let content = limits::read_file(path).map_err(unreadable)?;
+
+    // Only the library resolves the paths in a file. A pipe has none of its own, and can be read only once.
+    let kubeconfig = match path.is_file() {
+        true => Kubeconfig::read_from(path),
+        false => Kubeconfig::from_yaml(&String::from_utf8_lossy(&content)),
+    };
+    kubeconfig.map(without_empty_context)
 }
 
 /// Takes an empty `current-context` for none, so that it does not hide that of the next file.

@@ -2,16 +2,26 @@
 
 use super::variables::Variables;
 use crate::engine::LoadError;
+use crate::source;
 use crate::template::{Value, python_text};
+use kup_host::limits::MAX_DATA;
 
 /// Draws the tree below a group.
 pub(super) fn draw(variables: &Variables, group: &str, vars: bool) -> Result<String, LoadError> {
-    let mut tree = Tree { variables, vars, lines: Vec::new() };
+    let mut tree = Tree { variables, vars, text: String::new() };
     let inventory = variables.inventory();
     // An explicit stack, the next part last: groups may be nested deeper than the call stack
     // allows.
     let mut open = vec![Part::Group(group, 0)];
     while let Some(part) = open.pop() {
+        // A group is drawn below each of its parents, so the tree can be far larger than the inventory.
+        if tree.text.len() > MAX_DATA {
+            let message =
+                format!("cannot draw the groups: the tree exceeds {} MiB", MAX_DATA >> 20);
+            return Err(source::Error::new(message)
+                .with_help("use --list, which has each group once")
+                .into());
+        }
         match part {
             Part::Group(name, depth) => {
                 tree.line(&format!("@{name}:"), depth);
@@ -30,7 +40,8 @@ pub(super) fn draw(variables: &Variables, group: &str, vars: bool) -> Result<Str
             }
         }
     }
-    Ok(tree.lines.join("\n"))
+    tree.text.pop();
+    Ok(tree.text)
 }
 
 /// A part of the tree that is still to be drawn, and its depth.
@@ -44,13 +55,13 @@ enum Part<'a> {
 struct Tree<'a> {
     variables: &'a Variables,
     vars: bool,
-    lines: Vec<String>,
+    text: String,
 }
 
 impl Tree<'_> {
     fn line(&mut self, text: &str, depth: usize) {
         let branch = if depth > 0 { "  |".repeat(depth) + "--" } else { String::new() };
-        self.lines.push(branch + text);
+        self.text.extend([&branch, text, "\n"]);
     }
 
     fn host(&mut self, name: &str, depth: usize) -> Result<(), LoadError> {
