@@ -3,7 +3,7 @@
 use minijinja::value::ValueKind;
 
 use crate::template::python::call::{Call, Plugin};
-use crate::template::python::format;
+use crate::template::python::percent::percent;
 use crate::template::{TemplateError, Value, python};
 
 pub(crate) const FILTERS: &[Plugin] = &[
@@ -140,7 +140,7 @@ fn format(call: &mut Call) -> Result<Value, TemplateError> {
     } else {
         Value::from_pairs(call.keywords.clone())
     };
-    format::percent(&format, &arguments).map(Value::from)
+    percent(&format, &arguments).map(Value::from)
 }
 
 fn center(call: &mut Call) -> Result<Value, TemplateError> {

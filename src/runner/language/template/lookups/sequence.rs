@@ -2,7 +2,7 @@
 
 use super::Request;
 use crate::template::filters::{Flags, compile};
-use crate::template::python::format;
+use crate::template::python::percent::percent;
 use crate::template::{TemplateError, Value, python};
 
 /// Maximum number of items.
@@ -117,9 +117,7 @@ impl Sequence {
             )));
         }
         (0..=count)
-            .map(|index| {
-                format::percent(format, &Value::from(start + index * stride)).map(Value::from)
-            })
+            .map(|index| percent(format, &Value::from(start + index * stride)).map(Value::from))
             .collect()
     }
 }

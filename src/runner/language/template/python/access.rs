@@ -189,7 +189,7 @@ fn is_member(
 fn percent(call: &mut Call) -> Result<Value, TemplateError> {
     let format = call.text("value")?;
     let arguments = call.need("arguments")?.clone();
-    super::format::percent(&format, &arguments).map(Value::from)
+    super::percent::percent(&format, &arguments).map(Value::from)
 }
 
 /// The expression `value.name(arguments)`.

@@ -1,6 +1,6 @@
-//! Python's string formatting: `'%s' % value` and `'{}'.format(value)`.
+//! Python's string formatting with `'{}'.format(value)`.
 //!
-//! minijinja formats single values. This module converts what it does not support: `%r`, `!r`,
+//! minijinja formats single values. This module converts what it does not support: `!r`,
 //! `{:%}`, attributes and items of fields, and fields in the format of a field.
 
 use minijinja::formatting::{FormatStyle, format as run_format};
@@ -17,97 +17,12 @@ fn failed(error: &minijinja::Error) -> TemplateError {
 const MAX_DIGITS: usize = 5;
 
 /// Rejects formats that would fill the memory with spaces.
-fn check_width(spec: &str) -> Result<(), TemplateError> {
+pub(super) fn check_width(spec: &str) -> Result<(), TemplateError> {
     let mut runs = spec.split(|c: char| !c.is_ascii_digit());
     match runs.any(|digits| digits.len() > MAX_DIGITS) {
         true => Err(TemplateError::new(format!("the format '{spec}' is too wide"))),
         false => Ok(()),
     }
-}
-
-/// Formats like `format % arguments`. A tuple provides several values, and a dictionary named ones.
-pub(crate) fn percent(format: &str, arguments: &Value) -> Result<String, TemplateError> {
-    let mut values =
-        if arguments.is_tuple() { python::items(arguments)? } else { vec![arguments.clone()] };
-    let format = with_reprs(format, &mut values)?;
-    run_format(FormatStyle::Printf, &format, &values).map_err(|error| failed(&error))
-}
-
-/// Replaces every `%r` with `%s`, and the value with its `repr`.
-fn with_reprs(format: &str, values: &mut [Value]) -> Result<String, TemplateError> {
-    let mut out = String::new();
-    let (mut rest, mut position) = (format, 0);
-    while let Some((before, after)) = rest.split_once('%') {
-        out.push_str(before);
-        out.push('%');
-        let (name, spec) = match after.strip_prefix('(').and_then(|name| name.split_once(')')) {
-            Some((name, spec)) => (Some(name), spec),
-            None => (None, after),
-        };
-        let flags = spec.len()
-            - spec
-                .trim_start_matches(|c: char| c.is_ascii_digit() || "#-+ .*hlL".contains(c))
-                .len();
-        let (flags, kind) = spec.split_at(flags);
-        check_width(flags)?;
-        for _ in flags.matches('*') {
-            values.get(position).map_or(Ok(()), |width| check_width(&python::text(width)))?;
-            position += 1;
-        }
-        let kind = kind.chars().next();
-        let is_repr = matches!(kind, Some('r' | 'a'));
-        if name.is_none() && spec.starts_with('(') {
-            return Err(TemplateError::new("incomplete format key"));
-        }
-        if let Some(name) = name {
-            let shown = shown_name(name, is_repr);
-            if shown != name
-                && let Some(first) = values.first_mut()
-            {
-                add_under(first, name, &shown, is_repr)?;
-            }
-            out.push_str(&format!("({shown})"));
-        } else if is_repr && let Some(value) = values.get_mut(position) {
-            *value = Value::from(python::repr(value));
-        }
-        out.push_str(flags);
-        match kind {
-            Some('r' | 'a') => out.push('s'),
-            other => out.extend(other),
-        }
-        position += usize::from(kind.is_some_and(|kind| kind != '%'));
-        rest = spec.get(flags.len() + kind.map_or(0, char::len_utf8)..).unwrap_or_default();
-    }
-    out.push_str(rest);
-    Ok(out)
-}
-
-/// Returns the name of a value in the format for minijinja, which only supports ASCII names. A
-/// value formatted with `repr` gets a separate name, because the original may also be used.
-fn shown_name(name: &str, is_repr: bool) -> String {
-    if name.is_ascii() && !is_repr {
-        return name.to_owned();
-    }
-    let bytes: String = name.bytes().map(|byte| format!("{byte:02x}")).collect();
-    format!("{}{bytes}", if is_repr { "repr " } else { "name " })
-}
-
-/// Adds an entry of the mapping, or its `repr`, under another name.
-fn add_under(
-    mapping: &mut Value,
-    name: &str,
-    shown: &str,
-    is_repr: bool,
-) -> Result<(), TemplateError> {
-    let mut entries = python::entries(mapping)?;
-    let value = entries.iter().find(|(key, _)| key.as_str() == Some(name)).map(|(_, v)| v.clone());
-    let Some(value) = value else {
-        return Err(TemplateError::new(format!("the format refers to '{name}', which is missing")));
-    };
-    let value = if is_repr { Value::from(python::repr(&value)) } else { value };
-    entries.push((Value::from(shown), value));
-    *mapping = Value::from_pairs(entries);
-    Ok(())
 }
 
 /// The arguments of a call of `str.format`.
@@ -289,22 +204,6 @@ fn aligned(width: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn same_value_can_be_formatted_with_and_without_repr() {
-        let pair = python::tuple(vec![Value::from("a"), Value::from("b")]);
-        assert_eq!(percent("%s %r%%", &pair).as_deref(), Ok("a 'b'%"));
-        let named = Value::from_pairs([("k", Value::from("v"))]);
-        assert_eq!(percent("%(k)s %(k)r", &named).as_deref(), Ok("v 'v'"));
-    }
-
-    #[test]
-    fn names_can_contain_any_letters_and_must_be_closed() {
-        let named = Value::from_pairs([("größe", Value::from(3))]);
-        assert_eq!(percent("%(größe)02d %(größe)r", &named).as_deref(), Ok("03 3"));
-        assert!(percent("%(größe", &named).is_err());
-        assert!(percent("%(ä)s", &named).is_err());
-    }
 
     #[test]
     fn fields_support_items_conversions_and_nested_fields() {

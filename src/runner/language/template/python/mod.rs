@@ -8,6 +8,7 @@ pub(super) mod ini;
 pub(super) mod json;
 pub(super) mod methods;
 pub(super) mod mutable;
+pub(super) mod percent;
 
 use std::cell::RefCell;
 use std::cmp::Ordering;
