@@ -51,13 +51,6 @@ const DIFFERENT: &[(&str, &str)] = &[
         "a macro takes the arguments that it names",
     ),
     ("n.real", "numbers have methods, no attributes"),
-    ("d | community.general.json_query(\"keys(@)\")", "JMESPath's objects are ordered by key"),
-    ("d | community.general.json_query(\"*\")", "JMESPath's objects are ordered by key"),
-    ("d | community.general.json_query(\"values(@)\")", "JMESPath's objects are ordered by key"),
-    (
-        "deep | community.general.json_query(\"merge(x, {q: `1`})\")",
-        "JMESPath's objects are ordered by key",
-    ),
     (
         "users | community.general.json_query(\"[*].{name: name, city: info.city}[0]\")",
         "a multi-select does not end a projection in JMESPath's own test suite",

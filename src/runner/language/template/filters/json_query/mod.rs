@@ -1,12 +1,15 @@
 //! The filter `json_query` of community.general: JMESPath queries.
 
+mod functions;
+
 use std::collections::HashMap;
 use std::rc::Rc;
 
-use jmespath::ast::{Ast, Comparator};
-use jmespath::{Context, Rcvar, Runtime, Variable};
+use jmespath::ast::Ast;
+use jmespath::{Context, Rcvar, Variable};
 use minijinja::value::ValueKind;
 
+use self::functions::RUNTIME;
 use crate::template::python::call::{Call, Plugin};
 use crate::template::{TemplateError, Value, from_json, python, to_json};
 
@@ -15,27 +18,6 @@ pub(super) const FILTERS: &[Plugin] = &[Plugin::new("json_query", &["data", "exp
 /// Maximum length of a query. The parser's recursion is as deep as the query is nested.
 const MAX_LENGTH: usize = 4096;
 const MAX_NESTING: usize = 100;
-
-/// Functions that replace comparisons, because the crate orders only numbers, and Python's library also strings.
-const ORDERINGS: [(Comparator, &str); 4] = [
-    (Comparator::LessThan, "<"),
-    (Comparator::LessThanEqual, "<="),
-    (Comparator::GreaterThan, ">"),
-    (Comparator::GreaterThanEqual, ">="),
-];
-
-thread_local! {
-    static RUNTIME: Runtime = {
-        let mut runtime = Runtime::new();
-        runtime.register_builtin_functions();
-        for (comparator, name) in ORDERINGS {
-            runtime.register_function(name, Box::new(move |sides: &[Rcvar], _: &mut Context<'_>| {
-                Ok(Rc::new(compare(&comparator, sides).map_or(Variable::Null, Variable::Bool)))
-            }));
-        }
-        runtime
-    };
-}
 
 fn json_query(call: &mut Call) -> Result<Value, TemplateError> {
     let expression = with_json_literals(&call.text("expr")?);
@@ -55,16 +37,12 @@ fn json_query(call: &mut Call) -> Result<Value, TemplateError> {
     };
     RUNTIME.with(|runtime| {
         let mut query = jmespath::parse(&expression).map_err(failed)?;
-        let mut orders = Vec::new();
-        visit(&mut query, &mut |part| {
-            orders.extend(written_order(part));
-            replace_ordering(part);
-        });
+        visit(&mut query, &mut functions::substitute);
         // Not `search`, because it copies the data, and results must be traced back to the original
         // values.
         let mut place = Context::new(&expression, runtime);
         let found = jmespath::interpret(&data, &query, &mut place).map_err(failed)?;
-        input.value(&found, &orders)
+        input.value(&found)
     })
 }
 
@@ -105,13 +83,14 @@ fn end_of_quoted(text: &str, quote: char) -> Option<usize> {
     None
 }
 
-/// Input of a query. Parts of it that the query returns are replaced by the original values,
-/// because jmespath sorts the keys of objects and playbooks rely on their order.
+/// Input of a query. Parts of it that the query returns are replaced by the original values, whose keys need not be
+/// strings.
 #[derive(Default)]
 struct Input {
     values: HashMap<*const Variable, Value>,
     /// Keeps the variables alive, so that their addresses stay unique.
     kept: Vec<Rcvar>,
+    _orders: functions::Orders,
 }
 
 impl Input {
@@ -121,41 +100,39 @@ impl Input {
                 let entries = python::entries(value)?.into_iter();
                 let entries =
                     entries.map(|(key, item)| Ok((python::text(&key), self.variable(&item)?)));
-                Variable::Object(entries.collect::<Result<_, TemplateError>>()?)
+                functions::object(entries.collect::<Result<_, TemplateError>>()?)
             }
             ValueKind::Seq | ValueKind::Iterable => {
                 let items = python::items(value)?;
                 let items = items.iter().map(|item| self.variable(item));
-                Variable::Array(items.collect::<Result<_, _>>()?)
+                Rc::new(Variable::Array(items.collect::<Result<_, _>>()?))
             }
-            _ => plain(&to_json(value)?),
+            _ => Rc::new(plain(&to_json(value)?)),
         };
-        let variable = Rc::new(variable);
         self.values.insert(Rc::as_ptr(&variable), value.clone());
         self.kept.push(variable.clone());
         Ok(variable)
     }
 
-    fn value(&self, found: &Rcvar, orders: &[Vec<String>]) -> Result<Value, TemplateError> {
+    /// Converts each part of a result once, so that one which repeats its parts takes no more time than its query.
+    fn value(&mut self, found: &Rcvar) -> Result<Value, TemplateError> {
         if let Some(value) = self.values.get(&Rc::as_ptr(found)) {
             return Ok(value.clone());
         }
+        let value = self.new_value(found)?;
+        self.values.insert(Rc::as_ptr(found), value.clone());
+        Ok(value)
+    }
+
+    fn new_value(&mut self, found: &Rcvar) -> Result<Value, TemplateError> {
         Ok(match found.as_ref() {
             Variable::Array(items) => {
-                let items = items.iter().map(|item| self.value(item, orders));
+                let items = items.iter().map(|item| self.value(item));
                 Value::from(items.collect::<Result<Vec<_>, _>>()?)
             }
-            Variable::Object(entries) => {
-                let written = orders.iter().find(|order| {
-                    order.len() == entries.len()
-                        && order.iter().all(|key| entries.contains_key(key))
-                });
-                let keys: Vec<&str> = match written {
-                    Some(order) => order.iter().map(String::as_str).collect(),
-                    None => entries.keys().map(String::as_str).collect(),
-                };
-                let pairs = keys.into_iter().filter_map(|key| Some((key, entries.get(key)?)));
-                let pairs = pairs.map(|(key, item)| Ok((key, self.value(item, orders)?)));
+            Variable::Object(_) => {
+                let entries = functions::entries(found).unwrap_or_default().into_iter();
+                let pairs = entries.map(|(key, item)| Ok((key, self.value(&item)?)));
                 Value::from_pairs(pairs.collect::<Result<Vec<_>, TemplateError>>()?)
             }
             Variable::Null | Variable::Expref(_) => Value::from(()),
@@ -182,41 +159,8 @@ fn plain(json: &serde_json::Value) -> Variable {
     }
 }
 
-/// Returns the keys of `{a: …, b: …}` in the order in which they are written.
-fn written_order(part: &Ast) -> Option<Vec<String>> {
-    let Ast::MultiHash { elements, .. } = part else { return None };
-    Some(elements.iter().map(|pair| pair.key.clone()).collect())
-}
-
-fn replace_ordering(part: &mut Ast) {
-    if let Ast::Comparison { offset, comparator, lhs, rhs } = part
-        && let Some((_, name)) = ORDERINGS.iter().find(|(known, _)| known == comparator)
-    {
-        let args = vec![(**lhs).clone(), (**rhs).clone()];
-        *part = Ast::Function { offset: *offset, name: (*name).to_owned(), args };
-    }
-}
-
-/// Orders two numbers or two strings. Other values have no order.
-fn compare(comparator: &Comparator, sides: &[Rcvar]) -> Option<bool> {
-    let [left, right] = sides else { return None };
-    let order = match (left.as_string(), right.as_string()) {
-        (Some(left), Some(right)) => left.cmp(right),
-        _ => left.as_number()?.partial_cmp(&right.as_number()?)?,
-    };
-    Some(match comparator {
-        Comparator::LessThan => order.is_lt(),
-        Comparator::LessThanEqual => order.is_le(),
-        Comparator::GreaterThan => order.is_gt(),
-        Comparator::GreaterThanEqual => order.is_ge(),
-        Comparator::Equal => order.is_eq(),
-        Comparator::NotEqual => order.is_ne(),
-    })
-}
-
-/// Calls the function for a query, and then for each of its parts.
+/// Calls the function for each part of a query, and then for the query.
 fn visit(query: &mut Ast, function: &mut impl FnMut(&mut Ast)) {
-    function(query);
     match query {
         Ast::MultiHash { elements, .. } => {
             elements.iter_mut().for_each(|pair| visit(&mut pair.value, function));
@@ -243,6 +187,7 @@ fn visit(query: &mut Ast, function: &mut impl FnMut(&mut Ast)) {
         | Ast::Literal { .. }
         | Ast::Slice { .. } => {}
     }
+    function(query);
 }
 
 #[cfg(test)]
