@@ -32,6 +32,7 @@ mod edited_playbooks;
 mod encodings;
 mod export;
 mod fetched_files;
+mod generated_expressions;
 mod helm;
 mod host_selection;
 mod hostile;
