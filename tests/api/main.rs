@@ -14,6 +14,7 @@ mod cordons;
 mod databases;
 mod docs;
 mod drains;
+mod edited_copies;
 mod etcd_restores;
 mod etcd_upgrades;
 mod failures;

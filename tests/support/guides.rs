@@ -1,7 +1,7 @@
 //! Examples that tests take from the guides.
 
 pub(crate) fn own_packages() -> &'static str {
-    first_yaml(EDIT_PLAYBOOKS)
+    file(EDIT_PLAYBOOKS, "kup-play: kubeadm/packages.yml")
 }
 
 pub(crate) fn own_upgrade() -> &'static str {

@@ -209,6 +209,10 @@ spec:
                     description: 'Time zone, such as `Europe/Berlin`. Default: UTC.'
                     nullable: true
                     type: string
+                  timezone:
+                    description: The same as `timeZone`, spelt as in the setting `maintenance_window`.
+                    nullable: true
+                    type: string
                 type: object
             required:
             - ssh

@@ -361,7 +361,11 @@ impl Hosts {
     }
 
     pub(crate) fn is_upgraded(&self) -> bool {
-        self.with_other_version(new()).is_empty()
+        self.has_version(new())
+    }
+
+    pub(crate) fn has_version(&self, version: &str) -> bool {
+        self.with_other_version(version).is_empty()
     }
 
     /// Checks that all hosts have a version in their packages, repositories and processes, and that each step was safe.

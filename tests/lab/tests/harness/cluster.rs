@@ -170,7 +170,8 @@ impl Lab {
         assert_eq!(self.versions(), vec![version; self.hosts().len()]);
         self.assert_released();
 
-        let packages = "dpkg --audit; dpkg-query -Wf '${db:Status-Abbrev}${Version}\\n' kubeadm kubectl kubelet";
+        let packages = "dpkg --audit; dpkg-query -Wf '${db:Status-Abbrev}${Version}\\n' \
+                        $(dpkg-query -S /usr/bin/kubeadm /usr/bin/kubectl /usr/bin/kubelet | cut -d: -f1)";
         let expected = format!("{}{version}\n", format!("hi {}\n", package(version)).repeat(3));
         for host in self.hosts() {
             let installed = self.ssh(&host, &format!("{packages}; kubeadm version -o short"));
