@@ -40,8 +40,8 @@ def percent():
 def braces():
     value = pick([0, 7, -42, 1234567, 0.5, -2.75, 790.0, 1e-7, 12345678.9, "", "w1", "größe"])
     kinds = ["", "s"] if isinstance(value, str) else ["", "e", "f", "g", "%"] + (list("dxXob") if isinstance(value, int) else [])
-    parts = [maybe(maybe("*") + pick("<>^")), maybe(pick("+- "), 0.2), maybe("0", 0.15), maybe(pick(["3", "12"]), 0.5)]
-    text = "{:" + "".join(parts + [maybe(",", 0.15), maybe(pick([".0", ".2", ".8"])), pick(kinds)]) + "}"
+    parts = [maybe(maybe("*") + pick("<>^=")), maybe(pick("+- "), 0.2), maybe("#", 0.2 * isinstance(value, int)), maybe("0", 0.15), maybe(pick(["3", "12"]), 0.5)]
+    text = "{:" + "".join(parts + [maybe(pick(",,_"), 0.2), maybe(pick([".0", ".2", ".8"])), pick(kinds)]) + "}"
     return "text.format(value)", {"text": text, "value": value}, lambda: text.format(value)
 
 

@@ -2,15 +2,16 @@
 
 use std::iter;
 
-use fancy_regex::{Captures, Regex};
-use fancy_regex::{Error, ParseError};
+use fancy_regex::{Captures, Error, ParseError, Regex, RegexBuilder};
 
-/// Flags of a pattern: Python's `re.I` and `re.M`, and whether it must match at the start.
+/// Flags of a pattern: Python's `re.I` and `re.M`, and where it must match.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Flags {
     pub ignore_case: bool,
     pub multi_line: bool,
     pub anchored: bool,
+    /// Matches only where the search starts, and is not empty.
+    pub advancing: bool,
 }
 
 /// Compiles a Python pattern.
@@ -18,10 +19,14 @@ pub fn compile(pattern: &str, flags: Flags) -> Result<Regex, String> {
     let mut translated = String::from("(?");
     translated.push_str(if flags.ignore_case { "i" } else { "" });
     translated.push_str(if flags.multi_line { "m" } else { "" });
-    translated.push_str(if flags.anchored { ":\\A(?:" } else { ":" });
-    translated.push_str(&translate(pattern, flags.multi_line));
-    translated.push_str(if flags.anchored { "))" } else { ")" });
-    Regex::new(&translated).map_err(|error| {
+    let (start, end) = match flags {
+        Flags { anchored: true, .. } => (r":\A(?:", "))"),
+        // The alternative never matches. Without it, a pattern that is always empty would be refused.
+        Flags { advancing: true, .. } => (r":\G(?:", r"|\z.))"),
+        _ => (":", ")"),
+    };
+    translated.extend([start, &translate(pattern, flags.multi_line), end]);
+    RegexBuilder::new(&translated).find_not_empty(flags.advancing).build().map_err(|error| {
         let reason = match error {
             // Python's words for a pattern of files, such as `*.yml`.
             Error::ParseError(_, ParseError::TargetNotRepeatable) => "nothing to repeat".to_owned(),
@@ -36,6 +41,7 @@ pub fn compile(pattern: &str, flags: Flags) -> Result<Regex, String> {
 struct Mode {
     multi_line: bool,
     verbose: bool,
+    ascii: bool,
 }
 
 impl Mode {
@@ -43,17 +49,46 @@ impl Mode {
     fn with_flags(self, flags: &str) -> Self {
         let (on, off) = flags.split_once('-').unwrap_or((flags, ""));
         let is_set = |flag, before| (before || on.contains(flag)) && !off.contains(flag);
-        Self { multi_line: is_set('m', self.multi_line), verbose: is_set('x', self.verbose) }
+        Self {
+            multi_line: is_set('m', self.multi_line),
+            verbose: is_set('x', self.verbose),
+            ascii: is_set('a', self.ascii),
+        }
     }
 }
 
-/// Translates Python syntax that differs in fancy-regex: `\Z`, `$` before a final newline, `[` and
-/// `&&` within a character class, escapes of `<` and `>`, and comments.
+/// Returns what an escape such as `\w` stands for after `(?a)`.
+fn ascii_escape(escaped: char) -> Option<&'static str> {
+    Some(match escaped {
+        'w' => "[[:word:]]",
+        'W' => "[[:^word:]]",
+        'd' => "[[:digit:]]",
+        'D' => "[[:^digit:]]",
+        's' => "[[:space:]]",
+        'S' => "[[:^space:]]",
+        'b' => "(?:(?<=[[:word:]])(?![[:word:]])|(?<![[:word:]])(?=[[:word:]]))",
+        'B' => "(?:(?<=[[:word:]])(?=[[:word:]])|(?<![[:word:]])(?![[:word:]]))",
+        _ => return None,
+    })
+}
+
+/// Returns whether the text after a `{` makes it a quantifier, such as `{2,3}`.
+fn is_quantifier(mut rest: impl Iterator<Item = char>) -> bool {
+    let mut bounds = String::new();
+    let end = rest.find(|next| {
+        bounds.push(*next);
+        !next.is_ascii_digit() && *next != ','
+    });
+    end == Some('}') && bounds.len() > 1 && bounds.matches(',').count() < 2
+}
+
+/// Translates Python syntax that differs in fancy-regex: `\Z`, `$` before a final newline, `[`,
+/// `&&` and `--` within a character class, escapes of `<` and `>`, a plain `{`, `(?a)` and comments.
 fn translate(pattern: &str, multi_line: bool) -> String {
     let mut out = String::with_capacity(pattern.len() + 8);
     let mut characters = pattern.chars().peekable();
     let mut class_start = None;
-    let mut mode = Mode { multi_line, verbose: false };
+    let mut mode = Mode { multi_line, verbose: false, ascii: false };
     // The mode that applies again after each open group.
     let mut outer = Vec::new();
     while let Some(character) = characters.next() {
@@ -62,10 +97,11 @@ fn translate(pattern: &str, multi_line: bool) -> String {
             '\\' => match characters.next() {
                 Some('Z') if class_start.is_none() => out.push_str("\\z"),
                 Some(escaped @ ('<' | '>')) => out.push(escaped),
-                Some(escaped) => {
-                    out.push('\\');
-                    out.push(escaped);
-                }
+                Some('b') if class_start.is_some() => out.push_str("\\x08"),
+                Some(escaped) => match ascii_escape(escaped).filter(|_| mode.ascii) {
+                    Some(class) => out.push_str(class),
+                    None => out.extend(['\\', escaped]),
+                },
                 None => out.push('\\'),
             },
             '[' if class_start.is_none() => {
@@ -84,7 +120,13 @@ fn translate(pattern: &str, multi_line: bool) -> String {
                 out.push('\\');
                 out.push(character);
             }
+            '-' if first_in_class
+                || class_start.is_some() && out.ends_with('-') && !out.ends_with("\\-") =>
+            {
+                out.push_str("\\-");
+            }
             other if class_start.is_some() => out.push(other),
+            '{' if !is_quantifier(characters.clone()) => out.push_str("\\{"),
             '#' if mode.verbose => drop(characters.find(|next| *next == '\n')),
             '(' if characters.clone().take(2).eq(['?', '#']) => {
                 characters.find(|next| *next == ')');
@@ -96,7 +138,8 @@ fn translate(pattern: &str, multi_line: bool) -> String {
                 if out.ends_with('?') {
                     let is_flag = |next: &char| "aiLmsux-".contains(*next);
                     let flags: String = iter::from_fn(|| characters.next_if(is_flag)).collect();
-                    out.push_str(&flags);
+                    // Unicode is on anyway, and keeps the group valid.
+                    out.push_str(&flags.replace('a', "u"));
                     mode = mode.with_flags(&flags);
                 }
                 // `(?m)` applies to all that follows, and `(?m:…)` only to its group.
@@ -131,6 +174,11 @@ impl Replacement {
         let mut rest = template;
         while let Some((before, escape)) = rest.split_once('\\') {
             text.push_str(before);
+            if let Some((character, after)) = octal(escape) {
+                text.push(character);
+                rest = after;
+                continue;
+            }
             let (group, used) = parse_group(escape, template, regex)?;
             if let Some(group) = group {
                 parts.push(Part::Text(std::mem::take(&mut text)));
@@ -143,7 +191,10 @@ impl Replacement {
                 Some('n') => text.push('\n'),
                 Some('t') => text.push('\t'),
                 Some('r') => text.push('\r'),
-                Some('0') => text.push('\0'),
+                Some('a') => text.push('\x07'),
+                Some('b') => text.push('\x08'),
+                Some('v') => text.push('\x0b'),
+                Some('f') => text.push('\x0c'),
                 Some('\\') | None => text.push('\\'),
                 Some(letter) if letter.is_ascii_alphabetic() => {
                     return Err(format!("bad escape \\{letter} in the replacement '{template}'"));
@@ -168,6 +219,14 @@ impl Replacement {
     }
 }
 
+/// Splits an octal escape, which starts with 0 or has three digits, into its character and the rest.
+fn octal(escape: &str) -> Option<(char, &str)> {
+    let length = escape.chars().take(3).take_while(|digit| digit.is_digit(8)).count();
+    let (digits, rest) = escape.split_at(length);
+    let code = u8::from_str_radix(digits, 8).ok()?;
+    (length == 3 || digits.starts_with('0')).then_some((code.into(), rest))
+}
+
 /// Returns the group that an escape sequence refers to, and the length of the reference.
 fn parse_group(
     escape: &str,
@@ -182,9 +241,7 @@ fn parse_group(
                 name.ok_or_else(|| format!("missing >, unterminated name in '{template}'"))?;
             (name, name.len() + 3)
         }
-        None if digits > 0 && !escape.starts_with('0') => {
-            (escape.get(..digits.min(2)).unwrap_or_default(), digits.min(2))
-        }
+        None if digits > 0 => (escape.get(..digits.min(2)).unwrap_or_default(), digits.min(2)),
         None => return Ok((None, 0)),
     };
     let number = match name.parse() {

@@ -68,25 +68,28 @@ fn too_hard(pattern: &str, error: &fancy_regex::Error) -> TemplateError {
 
 /// Calls `found` for each match, in the order of Python's `re.finditer`, until it returns false.
 fn each_match<'t>(
-    regex: &Regex,
     pattern: &str,
+    flags: Flags,
     text: &'t str,
     mut found: impl FnMut(&Captures<'t, str>) -> bool,
 ) -> Result<(), TemplateError> {
-    let mut position = 0;
-    while position <= text.len() {
-        let captures =
-            regex.captures_from_pos(text, position).map_err(|error| too_hard(pattern, &error))?;
-        let Some(captures) = captures else { break };
+    let regex = compile(pattern, flags)?;
+    let search = |regex: &Regex, position| {
+        regex.captures_from_pos(text, position).map_err(|error| too_hard(pattern, &error))
+    };
+    let mut next = search(&regex, 0)?;
+    while let Some(captures) = next.filter(&mut found) {
         let Some(whole) = captures.get(0) else { break };
-        if !found(&captures) {
-            break;
+        let end = whole.end();
+        if end > whole.start() {
+            next = search(&regex, end)?;
+            continue;
         }
-        position = if whole.end() > whole.start() {
-            whole.end()
-        } else {
-            let next = text.get(whole.end()..).and_then(|rest| rest.chars().next());
-            whole.end() + next.map_or(1, char::len_utf8)
+        let Some(character) = text[end..].chars().next() else { break };
+        // A longer match can start where the empty one was.
+        next = match search(&*compile(pattern, Flags { advancing: true, ..flags })?, end)? {
+            None => search(&regex, end + character.len_utf8())?,
+            longer => longer,
         };
     }
     Ok(())
@@ -102,7 +105,7 @@ fn regex_replace(call: &mut Call) -> Result<Value, TemplateError> {
     let replacement = Replacement::read(&replacement, &regex).map_err(TemplateError::new)?;
     let (mut out, mut copied, mut done) = (String::new(), 0, 0);
     let mut failure = None;
-    each_match(&regex, &pattern, &text, |captures| {
+    each_match(&pattern, flags_of(call), &text, |captures| {
         let Some(whole) = captures.get(0) else { return false };
         out.push_str(text.get(copied..whole.start()).unwrap_or_default());
         replacement.write(captures, &mut out);
@@ -173,9 +176,8 @@ fn regex_search(call: &mut Call) -> Result<Value, TemplateError> {
 fn regex_findall(call: &mut Call) -> Result<Value, TemplateError> {
     let text = call.text("value")?;
     let pattern = call.text("regex")?;
-    let regex = compile(&pattern, flags_of(call))?;
     let mut found = Vec::new();
-    each_match(&regex, &pattern, &text, |captures| {
+    each_match(&pattern, flags_of(call), &text, |captures| {
         let group =
             |index: usize| Value::from(captures.get(index).map_or("", |group| group.as_str()));
         found.push(match captures.len() {

@@ -67,7 +67,7 @@ impl Sequence {
     /// Parses the form `[start-]end[/stride][:format]`. Returns false if the term does not have it.
     fn short_form(&mut self, term: &str) -> Result<bool, TemplateError> {
         let pattern = "(?:(0?x?[0-9a-f]+)-)?(0?x?[0-9a-f]+)(?:/(0?x?[0-9a-f]+))?(?::(.+))?$";
-        let flags = Flags { ignore_case: true, multi_line: false, anchored: true };
+        let flags = Flags { ignore_case: true, anchored: true, ..Flags::default() };
         let captures = compile(pattern, flags)?
             .captures(term)
             .map_err(|error| TemplateError::new(error.to_string()))?;

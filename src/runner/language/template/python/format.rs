@@ -1,28 +1,13 @@
 //! Python's string formatting with `'{}'.format(value)`.
-//!
-//! minijinja formats single values. This module converts what it does not support: `!r`,
-//! `{:%}`, attributes and items of fields, and fields in the format of a field.
 
-use minijinja::formatting::{FormatStyle, format as run_format};
-use minijinja::value::{Kwargs, ValueKind};
+use minijinja::value::Kwargs;
 
+use super::format_spec;
 use crate::template::python;
 use crate::template::{TemplateError, Value};
 
 fn failed(error: &minijinja::Error) -> TemplateError {
     python::convert_error(error)
-}
-
-/// Maximum number of digits in a width or precision.
-const MAX_DIGITS: usize = 5;
-
-/// Rejects formats that would fill the memory with spaces.
-pub(super) fn check_width(spec: &str) -> Result<(), TemplateError> {
-    let mut runs = spec.split(|c: char| !c.is_ascii_digit());
-    match runs.any(|digits| digits.len() > MAX_DIGITS) {
-        true => Err(TemplateError::new(format!("the format '{spec}' is too wide"))),
-        false => Ok(()),
-    }
 }
 
 /// The arguments of a call of `str.format`.
@@ -102,7 +87,7 @@ impl Fields {
             }
         };
         let spec = self.fill(rest.strip_prefix(':').unwrap_or_default(), depth + 1)?;
-        formatted(&value, &spec)
+        format_spec::formatted(&value, &spec)
     }
 
     fn value(&mut self, name: &str) -> Result<Value, TemplateError> {
@@ -164,41 +149,6 @@ fn end_of_field(field: &str) -> Option<usize> {
         }
     }
     None
-}
-
-/// Formats a value like Python's `format(value, spec)`.
-fn formatted(value: &Value, spec: &str) -> Result<String, TemplateError> {
-    if spec.is_empty() {
-        return Ok(python::text(value));
-    }
-    check_width(spec)?;
-    let run = |spec: &str, value: Value| {
-        run_format(FormatStyle::StrFormat, &format!("{{:{spec}}}"), &[value])
-            .map_err(|error| failed(&error))
-    };
-    match spec.strip_suffix('%') {
-        Some(number) if value.kind() == ValueKind::Number => {
-            let percent = f64::try_from(value.clone()).unwrap_or_default() * 100.0;
-            // The width includes the sign.
-            let plain = run(&format!(".{}f", precision(number)), Value::from(percent))? + "%";
-            let width = number.split('.').next().unwrap_or_default();
-            if width.is_empty() {
-                Ok(plain)
-            } else {
-                run(&format!("{}s", aligned(width)), Value::from(plain))
-            }
-        }
-        _ => run(spec, value.clone()),
-    }
-}
-
-fn precision(spec: &str) -> &str {
-    spec.split_once('.').map_or("6", |(_, digits)| digits)
-}
-
-/// Returns the width of a number for formatting it as a string. Numbers are aligned to the right.
-fn aligned(width: &str) -> String {
-    if width.contains(['<', '>', '^']) { width.to_owned() } else { format!(">{width}") }
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ pub(super) mod access;
 pub(super) mod call;
 pub(super) mod charset;
 pub(super) mod format;
+mod format_spec;
 pub(super) mod ini;
 pub(super) mod json;
 pub(super) mod methods;
