@@ -13,6 +13,7 @@ const CHANGES: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/lease
 /// Returns the command for a procedure of the user, which runs these tasks after it has recorded what works.
 fn procedure(user: &Test, tasks: &str) -> Test {
     user.arg("init").run();
+    user.args("init --only tasks/end.yml").run();
     let tasks = format!("- lock_cluster:\n- import_tasks: tasks/baseline.yml\n{tasks}");
     let play =
         format!("- hosts: w1\n  become: true\n  tasks:\n{}", textwrap::indent(&tasks, "    "));

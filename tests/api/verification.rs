@@ -119,6 +119,7 @@ fn last_look_obeys_settings_that_need_the_play() {
         "health_ignore: \"{{ lookup('file', playbook_dir ~ '/ignored.txt').splitlines() }}\"";
     let user = with(&cluster.user(), ignored).file("ignored.txt", "test/*\n");
     user.arg("init").run();
+    user.args("init --only tasks/end.yml").run();
     let started = Breakpoint::new(&user);
     let play = "- hosts: w1\n  gather_facts: false\n  vars: {verify_settle: 3600}\n  tasks:\n";
     let tasks = format!(

@@ -108,7 +108,8 @@ impl Fleet {
     /// Lets things happen. Returns the state until all clusters have this minor version.
     fn step(&mut self, minor: u32) -> Result<(), String> {
         for pod in self.home().list(Kind::POD) {
-            if pod["metadata"]["labels"]["job-name"].is_string()
+            // The pod of an early precheck installs nothing.
+            if pod["metadata"]["labels"]["app.kubernetes.io/component"] == "upgrade"
                 && pod["status"]["phase"] == "Pending"
             {
                 self.run_pod(&pod);

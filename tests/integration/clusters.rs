@@ -230,7 +230,7 @@ fn clean_deletes_only_stored_files_and_asks() {
         .file("data/restore.db", "")
         .file("data/customer/db", "precious");
     // The directory in the playbook itself belongs to this machine.
-    test.args("init copy").run();
+    test.args("init copy --only clean.yml").run();
     let main = "copy/procedures/clean/main.yml";
     let test = test.file(main, test.read(main).replace("['/var/backups/kup-play', ", "["));
     assert!(!test.read(main).contains("/var/backups"));

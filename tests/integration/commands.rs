@@ -38,6 +38,10 @@ fn doc_explains_settings_findings_and_configuration() {
             &["bare-pod (finding)", "Seen: ", "Why it matters: ", "What to do: ", "Severity: "],
         ),
         ("forks", &["ansible.cfg: [defaults] forks", "Environment: ANSIBLE_FORKS"]),
+        ("serial", &["serial (keyword)"]),
+        ("stand_ins", &["stand_ins (keyword)"]),
+        ("kup.node", &["needs_drain"]),
+        ("playbook", &["- hosts: kube_control_plane"]),
         ("--list --type finding", &["\nbare-pod "]),
     ] {
         let output = Test::new().arg("doc").args(arguments).run();

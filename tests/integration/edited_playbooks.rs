@@ -162,8 +162,30 @@ fn copy_has_all_files_of_its_playbooks() {
     let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
     let playbooks: Vec<_> =
         names.filter(|name| name.ends_with(".yml") && name != "inventory.yml").collect();
-    assert!(playbooks.len() > 15, "{playbooks:?}");
+    assert!(playbooks.len() > 10, "{playbooks:?}");
     test.args("-i hosts --syntax-check").args(&playbooks.join(" ")).run();
+
+    let readme = test.read("README.md");
+    let links = readme.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+    assert_eq!(
+        links.filter(|link| test.path(link).is_file()).count(),
+        readme.matches("](").count()
+    );
+}
+
+#[test]
+fn other_procedure_stays_built_in_and_uses_the_edits_of_a_copy() {
+    let test = copy();
+    let file = "tasks/node.yml";
+    let test = test.file(file, test.read(file) + "\n- name: My own step\n  ping:\n");
+    let list = test.args("maintenance.yml -i hosts --list-tasks").stdout_contains("My own step");
+
+    assert!(!test.path("maintenance.yml").exists());
+    list.run();
+
+    test.args("init --only maintenance.yml").run();
+    assert!(test.path("maintenance.yml").exists());
+    list.run();
 }
 
 /// Returns the files that the comment at the beginning of a playbook names.

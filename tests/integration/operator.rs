@@ -52,22 +52,25 @@ fn operator_serves_all_objects_although_one_is_invalid() {
         let status = status(name);
         status["phase"] == phase && status["message"].as_str().is_some_and(|it| it.contains(text))
     };
+    let is_precheck = |job: &Value| job["metadata"]["name"].to_string().contains("-precheck-");
+    let jobs =
+        || apiserver.list(JOBS).into_iter().filter(|job| !is_precheck(job)).collect::<Vec<_>>();
     run.wait_until("the bad object is invalid", || has("bad", "Invalid", "invalid spec.wave: "));
     run.wait_until("the schedule is known", || has("island", "Waiting", "starts at "));
-    run.wait_until("the good object has a Job", || apiserver.list(JOBS).len() == 1);
+    run.wait_until("the good object has a Job", || jobs().len() == 1);
     assert!(http_get(&address, "/healthz").starts_with("HTTP/1.1 200"));
     // They follow the status with the next event.
     let invalid = r#"kup_play_upgrade_phase{upgrade="bad",phase="Invalid"} 1"#;
     run.wait_until("the metrics tell it", || http_get(&address, "/metrics").contains(invalid));
 
     // The end of a Job is noticed by its owner's name.
-    let mut job = apiserver.list(JOBS).remove(0);
+    let mut job = jobs().remove(0);
     let path = format!("{JOBS}/{}", job["metadata"]["name"].as_str().expect("a name"));
     job["status"] = json!({"conditions": [{"type": "Complete", "status": "True"}]});
     apiserver.put(&path, job);
     run.wait_until("the upgrade has succeeded", || has("good", "Succeeded", "upgraded"));
     put_upgrade(&apiserver, "bad", 2, &json!({}));
-    run.wait_until("the corrected object runs", || apiserver.list(JOBS).len() == 2);
+    run.wait_until("the corrected object runs", || jobs().len() == 2);
 
     run.signal("TERM");
     let output = run.end();

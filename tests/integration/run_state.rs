@@ -16,6 +16,7 @@ const COMMANDS: [&str; 5] =
 fn copy() -> Test {
     let test = Test::new().file("hosts", HOSTS);
     test.args("init").run();
+    test.args("init --only maintenance.yml").run();
     test
 }
 
@@ -39,6 +40,27 @@ fn supervised(test: &Test, tasks: &str) -> Test {
     let playbook =
         format!("# kup-play: plan.yml\n- hosts: w1\n  gather_facts: false\n  tasks:\n{tasks}");
     test.file("mine.yml", playbook).args("mine.yml -i hosts")
+}
+
+#[test]
+fn failed_procedure_ends_at_its_failure() {
+    let plays = "- {hosts: all, tasks: [{fail: {msg: It broke}, when: inventory_hostname == 'w1'}]}\n\
+        - {name: Later, hosts: w1, tasks: [ping: ]}\n";
+    let test =
+        copy().file("other.yml", plays).file("mine.yml", format!("# kup-play: plan.yml\n{plays}"));
+
+    let output = test.args("mine.yml -i hosts").code(2).run();
+    assert!(output.contains("It broke") && !output.contains("Later"), "{output}");
+
+    test.args("other.yml -i hosts").code(2).stdout_contains("PLAY [Later]").run();
+}
+
+#[test]
+fn mistyped_package_name_is_refused() {
+    let upgrade = check(&copy(), "upgrade --to 1.34").arg("-e").code(5);
+
+    upgrade.arg("{kube_package_names: {kubelett: a}}").stderr_contains("'kubelet'").run();
+    upgrade.arg("{kube_package_names: {kubelet: 'k{minr}'}}").stderr_contains("minr").run();
 }
 
 #[test]

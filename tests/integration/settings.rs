@@ -74,7 +74,7 @@ fn built_in_playbooks_load_without_warnings() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("playbooks");
     for entry in directory.read_dir().expect("the playbooks") {
         let path = entry.expect("an entry").path();
-        if path.is_file() {
+        if path.extension().is_some_and(|extension| extension == "yml") {
             let output = test.arg(&path).args("-i inventory.yml --syntax-check").run();
             assert!(!output.contains("WARNING"), "{output}");
         }

@@ -239,7 +239,7 @@ mod tests {
             echo 'Inst linux-image-6.1.0-28-amd64 (6.1.119-1 Debian [amd64])'
             echo 'Inst containerd.io [1.7.24-1] (1:2.1.4-1 Docker [amd64])'
             case $* in *--print-uris*) echo \"'http://a/a.deb' a.deb 700 MD5Sum:0\" ;; esac";
-        let host = FakeHost::new().program("apt-get", script);
+        let host = FakeHost::new().program("apt-get", script).program("dpkg-query", "");
         let module = HostUpdates {
             state: State::Listed,
             exclude: TextList::default(),

@@ -87,21 +87,33 @@ fn collect(file: &'static str, path: &[(usize, &'static str)], list: &Yaml, edit
             continue;
         }
 
-        let title = ["name", "import_playbook", "import_tasks", "meta"].iter().find_map(|key| task[key].as_str());
+        let title = ["name", "import_playbook", "import_tasks", "meta"]
+            .iter()
+            .find_map(|key| task[key].as_str());
         let title = title.expect("a name").to_owned();
         let arguments = arguments_of(&mut task.clone()).cloned().unwrap_or_default();
-        let arguments = arguments.keys().filter_map(Yaml::as_str).map(|name| Change::Argument(name.to_owned()));
+        let arguments =
+            arguments.keys().filter_map(Yaml::as_str).map(|name| Change::Argument(name.to_owned()));
 
         let mut changes: Vec<_> = arguments.chain([Change::Remove]).collect();
         changes.extend(file.ends_with("kubelet.yml").then_some(Change::AddStep));
         changes.extend(task.get("kube_packages").map(|_| Change::RenamePackages));
-        edits.extend(changes.into_iter().map(|change| Edit { file, path: path.to_vec(), index, title: title.clone(), change }));
+        edits.extend(changes.into_iter().map(|change| Edit {
+            file,
+            path: path.to_vec(),
+            index,
+            title: title.clone(),
+            change,
+        }));
     }
 }
 
 fn arguments_of(task: &mut Yaml) -> Option<&mut Mapping> {
     let is_module = |key: &Yaml| !KEYWORDS.iter().any(|keyword| key == keyword);
-    task.as_mapping_mut()?.iter_mut().filter(|(key, _)| is_module(key)).find_map(|(_, value)| value.as_mapping_mut())
+    task.as_mapping_mut()?
+        .iter_mut()
+        .filter(|(key, _)| is_module(key))
+        .find_map(|(_, value)| value.as_mapping_mut())
 }
 
 impl Edit {
@@ -127,14 +139,18 @@ impl Edit {
         write(user, self.file, &document);
 
         if matches!(self.change, Change::AddStep) {
-            ["upgrade-cp.yml", "upgrade-worker.yml", "rollback/packages.yml"].iter().for_each(|file| add_handlers(user, file));
+            ["upgrade-cp.yml", "upgrade-worker.yml", "rollback/packages.yml"]
+                .iter()
+                .for_each(|file| add_handlers(user, file));
         }
     }
 }
 
 fn add_handlers(user: &Test, file: &str) {
     let mut plays = read(user, file);
-    for play in plays.as_sequence_mut().into_iter().flatten().filter(|play| play.get("hosts").is_some()) {
+    for play in
+        plays.as_sequence_mut().into_iter().flatten().filter(|play| play.get("hosts").is_some())
+    {
         play["handlers"] = yaml(HANDLERS);
     }
     write(user, file, &plays);
@@ -149,5 +165,8 @@ fn read(user: &Test, file: &str) -> Yaml {
 }
 
 fn write(user: &Test, file: &str, document: &Yaml) {
-    user.file(file, format!("# kup-play: {file}\n{}", serde_yaml::to_string(document).expect("YAML")));
+    user.file(
+        file,
+        format!("# kup-play: {file}\n{}", serde_yaml::to_string(document).expect("YAML")),
+    );
 }

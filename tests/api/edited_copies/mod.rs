@@ -31,7 +31,10 @@ fn judge(user: &Test, hosts: &Hosts) -> Result<&'static str, Output> {
         if output.is_success() && output.contains("waived") {
             return Ok("the summary names a missing protection");
         }
-        if !output.is_success() || !hosts.has_version(version) || !hosts.take_violations().is_empty() {
+        if !output.is_success()
+            || !hosts.has_version(version)
+            || !hosts.take_violations().is_empty()
+        {
             return Err(output);
         }
     }
@@ -76,6 +79,7 @@ fn removed_steps_stay_away_and_handlers_precede_the_uncordon() {
         output.assert_message(&format!("{step}: not a step of the playbooks that ran"));
     }
     let (_, workers) = output.stdout.split_once("PLAY [Upgrade the workers]").expect("the play");
-    let (drained, _) = workers.split_once("Restore the node's scheduling state").expect("the uncordon");
+    let (drained, _) =
+        workers.split_once("Restore the node's scheduling state").expect("the uncordon");
     assert!(drained.contains("RUNNING HANDLER [My handler]"), "{output}");
 }

@@ -85,11 +85,16 @@ fn packages_with_other_names_are_upgraded_and_rolled_back() {
          systemctl enable --now kubelet"
     ));
     offer_renamed(&lab, "cp1", "site-");
-    let setting = "kube_package_names: {kubeadm: site-kubeadm, kubelet: site-kubelet, kubectl: site-kubectl}";
-    let user = user.file("group_vars/kube_control_plane.yml", setting).current_dir(user.directory());
+    let setting =
+        "kube_package_names: {kubeadm: site-kubeadm, kubelet: site-kubelet, kubectl: site-kubectl}";
+    let user =
+        user.file("group_vars/kube_control_plane.yml", setting).current_dir(user.directory());
     let packages = "dpkg -l '*kube[alc]*' | awk '/^.i/ {print $1, $2, $3}'";
     let before = lab.on_all_hosts(packages);
-    let changes = [("w1", format!("acme{}-kubelet", number(minor(new())))), ("cp1", "site-kubelet".to_owned())];
+    let changes = [
+        ("w1", format!("acme{}-kubelet", number(minor(new())))),
+        ("cp1", "site-kubelet".to_owned()),
+    ];
 
     let preview = lab.upgrade(&user).args("--check --diff").run();
     println!("{preview}");

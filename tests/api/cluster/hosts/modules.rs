@@ -121,7 +121,8 @@ impl Script {
         arguments: &Json,
     ) -> Result<Json, Failure> {
         let operation = arguments["state"].as_str().or(arguments["command"].as_str());
-        let mut packages = arguments["packages"].as_array().into_iter().flatten().filter_map(Json::as_str);
+        let mut packages =
+            arguments["packages"].as_array().into_iter().flatten().filter_map(Json::as_str);
         Ok(match (request.module.as_str(), operation) {
             ("kube_packages", _) if packages.any(|package| package.starts_with("acme")) => {
                 return Err(Failure::new("the repositories do not have the package"));
