@@ -400,3 +400,30 @@ fn damaged_record_of_a_host_is_a_warning() {
     let warning = run.run().stderr.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(warning.contains("state.json is damaged, and was ignored"), "{warning}");
 }
+
+#[test]
+fn copy_without_an_essential_step_is_refused_unless_it_has_its_own() {
+    let restart = "systemd: {name: kubelet, state: restarted, daemon_reload: true}";
+    let (kubelet, images) = ("kubeadm/kubelet.yml", "images: \"{{ kup.node.images }}\"");
+    let without_workers = |test: &Test| {
+        replace(test, "upgrade.yml", "playbook: upgrade-worker.yml", "playbook: edits.yml")
+    };
+    for (test, cause) in [
+        (replace(&copy(), kubelet, "restarted", "started"), "lacks the task 'Restart the kubelet'"),
+        (
+            replace(&copy(), "kubeadm/worker-kubelet.yml", "- import_tasks: kubelet.yml", ""),
+            "the steps of kubeadm/kubelet.yml",
+        ),
+        (replace(&copy(), "download.yml", images, ""), "image_pull needs the argument 'images'"),
+        (without_workers(&copy()), "upgrade.yml lacks the steps of upgrade-worker.yml"),
+    ] {
+        let output = check(&test, "upgrade --to 1.34").code(5).run();
+        assert!(output.unwrapped().contains(cause), "{output}");
+    }
+
+    let own = replace(&copy(), kubelet, restart, "command: rc-service kubelet restart");
+    check(&own, "upgrade --to 1.34").run();
+    let test = without_workers(&copy());
+    check(&test, "upgrade.yml --tags upgrade-cp").run();
+    check(&test.file("hosts", "[kube_control_plane]\ncp1\n"), "upgrade --to 1.34").run();
+}

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use serde::Deserialize;
 
@@ -114,6 +114,7 @@ pub(crate) struct Copy {
     roots: BTreeSet<PathBuf>,
     pub files: Vec<CopiedFile>,
     usage: Usage,
+    original: OnceLock<Option<Box<Self>>>,
 }
 
 /// A file that the playbooks of such a run name.
@@ -150,7 +151,7 @@ impl Copy {
             });
         let files: Vec<_> = files.collect();
         let usage = Usage::new(files.iter().map(|file| &file.variables));
-        Some(Self { playbooks, roots, files, usage })
+        Some(Self { playbooks, roots, files, usage, original: OnceLock::new() })
     }
 
     /// Returns the files that get the settings, and can change the state of the run.
@@ -191,15 +192,42 @@ impl Copy {
         self.surveyed_files().find(|file| file.path.ends_with(name)).map(|file| &*file.text)
     }
 
-    /// Returns the tasks of a built-in file and of the files that it uses, as the run has them; `None` without that file.
-    pub(super) fn tasks_of(&self, name: &str) -> Option<Vec<&Task>> {
+    /// Returns a built-in file and the files that it uses, as the run has them, with the survey of their playbook.
+    fn files_of(&self, name: &str) -> Option<(&Survey, Vec<SurveyedFile>)> {
         self.playbooks.iter().find_map(|Playbook(survey)| {
             let file = survey.files.iter().find(|file| originals(file).any(|own| own == name))?;
-            let used: BTreeSet<_> =
-                survey.used_by(&file.path).into_iter().map(|file| file.path).collect();
-            let tasks = survey.tasks.iter().filter(|task| used.contains(&normal(task.span.path())));
-            Some(tasks.map(|task| &**task).collect())
+            Some((survey, survey.used_by(&file.path)))
         })
+    }
+
+    /// Returns whether the loader has read all files. If not, the run reports the error.
+    pub(super) fn is_valid(&self) -> bool {
+        self.playbooks
+            .iter()
+            .all(|Playbook(survey)| !survey.is_invalid && !survey.has_missing_import)
+    }
+
+    /// Returns whether the run has a built-in file, or a copy of it.
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.playbooks.iter().flat_map(Playbook::originals).any(|own| own == name)
+    }
+
+    /// Returns whether one built-in file uses another one, directly or not.
+    pub(super) fn reaches(&self, name: &str, other: &str) -> bool {
+        self.files_of(name)
+            .is_some_and(|(_, files)| files.iter().flat_map(originals).any(|own| own == other))
+    }
+
+    pub(super) fn tasks(&self) -> impl Iterator<Item = &Task> {
+        self.playbooks.iter().flat_map(|playbook| &playbook.0.tasks).map(|task| &**task)
+    }
+
+    /// Returns the tasks of a built-in file and of the files that it uses; `None` without that file.
+    pub(super) fn tasks_of(&self, name: &str) -> Option<Vec<&Task>> {
+        let (survey, files) = self.files_of(name)?;
+        let used: BTreeSet<_> = files.into_iter().map(|file| file.path).collect();
+        let tasks = survey.tasks.iter().filter(|task| used.contains(&normal(task.span.path())));
+        Some(tasks.map(|task| &**task).collect())
     }
 
     fn surveyed_files(&self) -> impl Iterator<Item = &SurveyedFile> {
@@ -235,24 +263,44 @@ impl Copy {
             .any(|name| name == REHEARSE.playbook() || name.starts_with("procedures/rehearse/"))
     }
 
+    /// Returns the built-in playbooks that these are copies of, unless they are unchanged: loading them takes time.
+    pub(super) fn original(&self) -> Option<&Self> {
+        let load = || {
+            let is_changed = self.surveyed_files().any(|file| !is_built_in_text(&file.text));
+            is_changed.then(|| {
+                Box::new(Self::built_in(self.playbooks.iter().flat_map(Playbook::originals)))
+            })
+        };
+        self.original.get_or_init(load).as_deref()
+    }
+
+    pub(super) fn built_in<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
+        let playbook = Playbook::built_in(names);
+        let usage = playbook.usage();
+        Self {
+            playbooks: vec![playbook],
+            roots: BTreeSet::new(),
+            files: Vec::new(),
+            usage,
+            original: OnceLock::new(),
+        }
+    }
+
     /// Compares the playbooks with the built-in ones that they are copies of.
     pub(crate) fn unused(&self) -> Unused<'_> {
-        // Loading the originals takes time, and most runs have changed none of them.
-        let is_changed = self.surveyed_files().any(|file| !is_built_in_text(&file.text));
-        let originals = self.playbooks.iter().filter(|_| is_changed).flat_map(Playbook::originals);
-        Unused { copy: self, original: Playbook::built_in(originals).usage() }
+        Unused { copy: self, original: &self.original().unwrap_or(self).usage }
     }
 }
 
 /// The settings and the moments of hooks that a copy lacks.
 pub(crate) struct Unused<'a> {
     copy: &'a Copy,
-    original: Usage,
+    original: &'a Usage,
 }
 
 impl Unused<'_> {
     pub(crate) fn contains(&self, name: &str) -> bool {
-        self.copy.usage.lacks(name, &self.original)
+        self.copy.usage.lacks(name, self.original)
             && !OF_RUN.contains(&name)
             && !OF_REHEARSAL.contains(&name)
     }
@@ -265,7 +313,7 @@ impl Unused<'_> {
     pub(crate) fn is_known_elsewhere(&self, name: &str) -> bool {
         let roots = self.copy.roots.iter();
         let mut paths = roots.flat_map(|root| builtin::names().map(|own| root.join(own)));
-        paths.any(|path| !Playbook::read(&path).usage().lacks(name, &self.original))
+        paths.any(|path| !Playbook::read(&path).usage().lacks(name, self.original))
     }
 }
 

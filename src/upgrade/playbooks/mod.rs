@@ -6,6 +6,7 @@ pub(crate) mod copies;
 pub(crate) mod current;
 #[cfg(test)]
 mod definedness;
+pub(crate) mod essentials;
 pub(crate) mod packages;
 pub(crate) mod replacements;
 pub(crate) mod steps;

@@ -26,8 +26,10 @@ use crate::playbook::Play;
 use crate::source::{Error, Node, Yaml};
 use crate::template::{self, Layer, Scope, Templar, Variable};
 use crate::upgrade::declarations;
+use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::options::IGNORED;
 use crate::upgrade::playbooks::copies::Copy;
+use crate::upgrade::playbooks::essentials::{self, Extent};
 use crate::vars::{BatchVars, TaskLayers, error_at, node_of};
 
 /// Settings that apply to the whole run, so that values of single hosts have no effect.
@@ -150,6 +152,18 @@ impl<'a> Settings<'a> {
         std::iter::once((None, manager.extra().clone())).chain(inventory).collect()
     }
 
+    fn extent(&self) -> Extent {
+        let (run, inventory) = (&self.prepared.settings, self.prepared.manager.inventory());
+        let control_planes = inventory.group_hosts(CONTROL_PLANES);
+        if run.limit.is_some() || run.tags.iter().chain(&run.skip_tags).any(|tag| tag != "all") {
+            Extent::Part
+        } else if inventory.group_hosts(WORKERS).iter().all(|host| control_planes.contains(host)) {
+            Extent::ControlPlane
+        } else {
+            Extent::All
+        }
+    }
+
     fn check_all(
         &self,
         used: &UsedSettings,
@@ -171,7 +185,8 @@ impl<'a> Settings<'a> {
 
         let Some(copy) = copy else { return Ok(()) };
         self.check_unused(copy, &self.hooks(), warnings)?;
-        self.check_variables(&copy.files, &own_files, &given, warnings)
+        self.check_variables(&copy.files, &own_files, &given, warnings)?;
+        essentials::check(copy, self.extent())
     }
 
     /// Returns the values that take effect, each once.
