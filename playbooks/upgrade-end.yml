@@ -17,7 +17,7 @@
     - import_tasks: tasks/rollback-outcome.yml
       tags: always
 
-    - name: Record the nodes that are left for a later part
+    - name: Record the nodes that are left for a later run
       upgrade_part:
         version: "{{ kup.plan.version }}"
         left: "{{ kup.plan.left }}"

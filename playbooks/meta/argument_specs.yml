@@ -584,7 +584,7 @@ argument_specs:
         type: seconds
         default: 30
         description: >-
-          Seconds between the start of the last moved pod and the last look of [the verification](guard.md#the-verification). A pod that crashes
+          Seconds between the start of the last moved pod and the final check of [the verification](guard.md#the-verification). A pod that crashes
           later is not noticed.
       shorten_outages:
         type: bool
@@ -598,7 +598,7 @@ argument_specs:
           - static_pods.shorten_outages
         description: >-
           Take [the shortcuts](guard.md#shorter-outages-of-the-api) that shorten an outage of the API server while
-          static pods are replaced, and replace kube-proxy [in waves](guard.md#the-rollout-of-kube-proxy).
+          static pods are replaced, and replace kube-proxy [in batches](guard.md#the-rollout-of-kube-proxy).
       node_test:
         type: bool
         default: true

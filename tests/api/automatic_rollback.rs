@@ -56,7 +56,7 @@ fn closed_gate_rolls_back_the_repositories() {
 
     assert_rolled_back(&cluster, &hosts, &output, "Wait until this control plane");
     output.assert_message("TASK [Start the new version on a copy of the cluster]");
-    output.assert_message("case A");
+    output.assert_message("roll back the packages");
     assert_eq!(user.take_hooks(), "before_upgrade cp1, on_failure cp1");
 }
 

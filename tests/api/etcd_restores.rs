@@ -113,7 +113,7 @@ fn interrupted_restore_is_detected_and_completed() {
         output.assert_message("kup-play etcd restore FILE");
         output.assert_no_message("is not a member");
     }
-    colleague.args("rollback --check --yes").run().assert_message("case C");
+    colleague.args("rollback --check --yes").run().assert_message("and restore etcd");
 
     // An API server that runs again can have taken writes.
     hosts.change("cp3", |host| host.member.stopped.retain(|name| name != "kube-apiserver"));
@@ -124,7 +124,7 @@ fn interrupted_restore_is_detected_and_completed() {
     let output = rollback.run();
 
     output.assert_message(&format!(
-        "case C, roll back to {}: a previous restore was interrupted",
+        "roll back to {} and restore etcd: a previous restore was interrupted",
         number(old())
     ));
     assert_restored(&cluster, &hosts);

@@ -107,7 +107,7 @@ fn guide_leads_past_a_failed_download_and_a_node_that_is_not_ready() {
     let (previous, target) = (number(old()), number(new()));
     stopped.assert_message(&format!("w1 is in service with {previous}"));
     stopped.assert_message(&format!("w1 runs {previous}, {target} is installed"));
-    stopped.assert_message("Half done: 1 of 2 nodes");
+    stopped.assert_message("Mixed versions: 1 of 2 nodes");
 
     hosts.change("w1", |host| {
         host.has_broken_kubelet = false;

@@ -61,9 +61,11 @@ fn worker_that_the_inventory_lacks_is_refused_and_then_reported() {
     assert_eq!(hosts.kubelets(), [old(); 3]);
 
     let output = user.upgrade().args(ignore).run();
-    for text in
-        ["finished a part: 1 node is left", &format!("unlisted {incomplete}"), "upgrades w2, which"]
-    {
+    for text in [
+        "finished the selected nodes: 1 node is left",
+        &format!("unlisted {incomplete}"),
+        "upgrades w2, which",
+    ] {
         output.assert_message(text);
     }
     let failed = user.arg("verify").code(2).run();

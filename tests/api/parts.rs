@@ -29,7 +29,7 @@ fn later_parts_keep_the_version_and_have_their_own_snapshot() {
     let hosts = cluster.hosts();
 
     let first = hosts.user(&cluster).upgrade().args("--limit kube_control_plane").run();
-    first.assert_message("finished a part: 2 nodes are left");
+    first.assert_message("finished the selected nodes: 2 nodes are left");
     first.assert_message("left w1, w2");
     first.assert_message(&format!("next kup-play upgrade --to {}", number(new())));
     cluster.assert_restored();
@@ -45,7 +45,7 @@ fn later_parts_keep_the_version_and_have_their_own_snapshot() {
     user.upgrade().args("--limit w1").run().assert_message("the selected nodes already run");
 
     let next = cluster.assert_status(&["done cp1, w1", "left w2", "backup /"]);
-    hosts.user(&cluster).args(&next).arg("--yes").run().assert_no_message("a part:");
+    hosts.user(&cluster).args(&next).arg("--yes").run().assert_no_message("the selected nodes:");
     user.arg("status").run().assert_message(&format!("rollback {} is saved", number(old())));
     assert_upgraded(&cluster, &hosts);
 }

@@ -18,7 +18,7 @@ fn only_packages_are_restored_before_kubeadm_has_run() {
 
     rollback.code(2).run().assert_message("not confirmed");
     let plan = rollback.arg("--check").run();
-    plan.assert_message(&format!("case A, roll back to {}", number(old())));
+    plan.assert_message(&format!("roll back the packages to {}", number(old())));
     plan.assert_message(&format!("cp1: kubeadm {} -> {}", number(new()), number(old())));
     plan.assert_message("no writes are lost");
     rollback.args("-e rollback_confirm=true").run();

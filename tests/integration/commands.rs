@@ -46,8 +46,7 @@ fn doc_explains_settings_findings_and_configuration() {
     ] {
         let output = Test::new().arg("doc").args(arguments).run();
         assert!(parts.iter().all(|part| output.stdout.contains(part)), "{output}");
-        let mut text = output.stdout.lines().filter(|line| !line.starts_with("See: "));
-        assert!(text.all(|line| !line.contains(".md")), "{output}");
+        assert!(!output.stdout.contains(".md"), "{output}");
     }
 
     for (typed, meant) in [("drain_timout", "drain_timeout"), ("bare-pods", "bare-pod")] {
@@ -114,6 +113,22 @@ fn init_writes_playbooks_and_keeps_edited_ones() {
     assert_eq!(test.read("mine/backup.yml"), edited);
     let earlier = test.file("mine/tasks/kubelet.yml", "").args("init mine --diff");
     earlier.stdout_contains("mine/tasks/kubelet.yml is not one of this version's files\n").run();
+}
+
+#[test]
+fn init_gives_editors_the_schemas() {
+    let test = Test::new();
+    test.args("init").run();
+
+    for (directory, name) in [(".", "inventory.yml"), ("group_vars", "all.yml")] {
+        let text = test.read(&format!("{directory}/{name}"));
+        let schema = text
+            .lines()
+            .next()
+            .and_then(|line| line.strip_prefix("# yaml-language-server: $schema="));
+        let schema = test.read(&format!("{directory}/{}", schema.expect("the line")));
+        assert!(schema.contains("drain_timeout"), "{name}");
+    }
 }
 
 #[test]

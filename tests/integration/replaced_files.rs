@@ -28,7 +28,7 @@ fn only_marked_file_replaces_the_built_in_one() {
             assert!(output.contains("Using your") && !output.contains("WARNING"), "{output}");
         }
 
-        let output = list.file(FILE, STEP).stderr_contains("has no mark").run();
+        let output = list.file(FILE, STEP).stderr_contains("lacks its first line").run();
         assert!(!output.contains("My own step"), "{output}");
     }
 }

@@ -5,9 +5,7 @@ use clap::{Parser, ValueEnum};
 use clap_complete::ArgValueCompleter;
 
 use super::text_layout;
-use crate::cli::docs::{
-    examples, further_reading, keywords, module_docs, setting_docs, state_docs, without_links,
-};
+use crate::cli::docs::{examples, keywords, module_docs, setting_docs, state_docs, without_links};
 use crate::cli::error::CommandResult;
 use crate::cli::options::completers;
 use crate::playbook::normalise;
@@ -239,10 +237,7 @@ fn setting_page(name: &str) -> Option<String> {
         text += &entry(key, &setting_docs::kind(value), &value.description);
     }
 
-    Some(
-        text + &further_reading(&setting.description)
-            + "\nSet it in the inventory, in group_vars/all.yml next to it, or with -e.\n",
-    )
+    Some(text + "\nSet it in the inventory, in group_vars/all.yml next to it, or with -e.\n")
 }
 
 fn finding_page(name: &str) -> Option<String> {
@@ -257,7 +252,7 @@ fn finding_page(name: &str) -> Option<String> {
     for (label, part) in parts {
         text += &format!("\n{}", paragraph(&format!("{label}: {part}"), ""));
     }
-    Some(text + &further_reading(&parts.map(|(_, part)| part.as_str()).join(" ")))
+    Some(text)
 }
 
 fn module_page(name: &str) -> Option<String> {

@@ -25,12 +25,3 @@ static LINK: LazyLock<Regex> =
 pub(crate) fn without_links(text: &str) -> String {
     LINK.replace_all(text, "$1").into_owned()
 }
-
-/// Returns a line for each page that a text of the reference links to.
-pub(crate) fn further_reading(text: &str) -> String {
-    let pages =
-        LINK.captures_iter(text).filter(|link| link[2].contains(".md") && !link[2].contains("://"));
-    pages
-        .map(|link| format!("See: docs/reference/{}\n", &link[2]).replace("reference/../", ""))
-        .collect()
-}

@@ -222,7 +222,9 @@ async fn start_error(link: &Link, channel: Channel, stderr: &Stderr) -> Connecti
 
 fn cannot_start(reason: &str) -> ConnectionError {
     let hint = match reason.contains("Operation not permitted") {
-        true => "\nhint: if the host runs fapolicyd, allow the agent: see docs/reference/rights.md",
+        true => {
+            "\nhint: if the host runs fapolicyd, trust the agent with fapolicyd-cli --file add FILE, and restart fapolicyd"
+        }
         false => "",
     };
     ConnectionError::Agent(format!("Cannot start the agent: {reason}{hint}"))

@@ -29,7 +29,7 @@ const USUAL: Duration = Duration::from_secs(10);
 const LARGEST: usize = 50;
 
 /// Replaces the outdated pods of kube-proxy in the batches of the workers, on a quarter of the nodes and on 50 at most, and tests
-/// each wave as `proxy_test` does. Single nodes are left to the DaemonSet, and so is all of the rollout if you have changed its
+/// each batch as `proxy_test` does. Single nodes are left to the DaemonSet, and so is all of the rollout if you have changed its
 /// `updateStrategy` or `minReadySeconds`. In check mode, does nothing.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

@@ -108,7 +108,7 @@ impl End {
     pub fn words(&self) -> &'static str {
         match self {
             Self::Complete => "finished",
-            Self::Part => "finished a part",
+            Self::Part => "finished the selected nodes",
             Self::Soaking => "finished its first step",
             Self::NothingToDo => "had nothing to do",
             Self::Declined => "was not confirmed",

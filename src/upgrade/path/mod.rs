@@ -31,7 +31,7 @@ use kup_node::kube_versions::KubeVersions;
 /// Finds the next version to upgrade to, and sets `kube_version` to it for the rest of the run, or until
 /// the playbook is repeated, even if the command line sets it. `kube_target_version` is the last one. Upgrades go one minor version at a time;
 /// the result lists them as `steps`, and those that upgrade the kubelets too as `kubelet_steps`. `kubelets` tells
-/// whether the next one does. A later part of an upgrade keeps the version of the first, and switches `rollback_automatically` off.
+/// whether the next one does. A later run of an upgrade with `--limit` keeps the version of the first, and switches `rollback_automatically` off.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct UpgradePath {
@@ -170,7 +170,7 @@ impl Action for UpgradePath {
         let is_later_part = begun.is_some() && begun.as_ref() == path.last();
         if is_later_part {
             context.urgent(format!(
-                "continuing the upgrade to {last}; a later part is never rolled back automatically"
+                "continuing the upgrade to {last}; a later run is never rolled back automatically"
             ));
         }
         let emulates = path.first().and_then(|next| self.step.emulated(*next)).map(emulation::text);
@@ -231,7 +231,7 @@ async fn with_open_upgrade(
     Ok(TargetVersion::Exact(version))
 }
 
-/// Sets the variables with the next version and the last one, and switches the rollback of a later part off.
+/// Sets the variables with the next version and the last one, and switches the rollback of a later run off.
 fn choose(context: &Context, path: &Path) -> Result<Outcome, Error> {
     let variables = [("kube_version", &path.version), ("kube_target_version", &path.target)];
     let variables = variables.map(|(name, version)| (name.to_owned(), json!(version)));

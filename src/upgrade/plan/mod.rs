@@ -80,7 +80,7 @@ pub(crate) struct Plan {
     /// Whether a control plane node is among `hosts`.
     #[serde(default)]
     pub has_control_plane: bool,
-    /// Hosts that lack the version, and that `--limit` leaves for a later part.
+    /// Hosts that lack the version, and that `--limit` leaves for a later run.
     #[serde(default)]
     pub left: BTreeSet<String>,
 }

@@ -191,7 +191,7 @@ impl Replacements {
         lines.extend(unmarked.map(|(name, directory)| {
             let directory = directory.display();
             format!(
-                "[WARNING]: using the built-in {name}: the file in {directory} has no mark\n\
+                "[WARNING]: using the built-in {name}: the file in {directory} lacks its first line\n\
                  hint: begin it with the line '# kup-play: {name}'"
             )
         }));

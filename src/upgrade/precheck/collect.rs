@@ -61,7 +61,7 @@ pub(super) async fn with_edits(
         .map_or_else(|error| (Err(error.message()), None), |(cluster, edits)| (Ok(cluster), edits))
 }
 
-/// Examines the planned drains, the damage of earlier runs, and the run's own questions to the cluster.
+/// Examines the planned drains, the damage of earlier runs, and the probes of the cluster.
 pub(super) async fn examine_workloads(context: &Context, world: &mut World) {
     let reached: Vec<_> = world.facts().map(|(host, _)| host.to_owned()).collect();
     if world.cluster.is_ok()

@@ -13,13 +13,13 @@ target-older:
   fix: Choose a newer target. To restore the previous version, run `kup-play rollback` (`rollback.yml`).
 
 minor-skipped:
-  severity: info; error if `stepwise` of the module `precheck` is off
+  severity: info; error in a playbook that upgrades by only one minor version
   loss: none
   seen: The target is more than one minor version ahead of the cluster. The finding lists every step.
   why: Kubernetes can be upgraded only one minor version at a time.
   fix: >-
-    With `stepwise`, you do not need to do anything, because the upgrade takes the steps in turn. Otherwise, upgrade the
-    whole cluster to the first step, then to the next.
+    Nothing: `kup-play upgrade` takes one minor version at a time. With your own playbook, upgrade the whole cluster to
+    each step in turn.
 
 kubelet-too-old:
   severity: error
@@ -572,8 +572,8 @@ not-checked:
   severity: info
   loss: none
   seen: >-
-    The precheck lacked the permissions to ask some [questions of the run](precheck.md#the-runs-own-questions) in
-    advance, or admission refuses the test pod.
+    The precheck lacked the permissions for some of its [dry runs and probes](precheck.md#dry-runs-and-probes),
+    or admission refuses the test pod.
   why: >-
     A problem may then show only during the run. Without the test pod, pods and the network are not checked before a
     node is uncordoned.
@@ -1410,7 +1410,7 @@ kubeadm-refuses:
   severity: error; warning if the refusal is not certain
   loss: none
   seen: >-
-    One of [the run's own questions](precheck.md#the-runs-own-questions) failed: a dry run of what kubeadm and the
+    One of [the precheck's probes](precheck.md#dry-runs-and-probes) failed: a dry run of what kubeadm and the
     kubelets write, or a check of the addresses of the runtime and etcd that kubeadm uses. After the download and in a
     trial, kubeadm's preflight checks are reported here too.
   why: The same problem would stop kubeadm during the upgrade.

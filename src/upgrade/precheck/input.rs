@@ -190,7 +190,7 @@ pub(crate) struct Cluster {
     pub volumes: BTreeMap<(String, String), Volume>,
     /// Findings about the objects of operators, webhooks that refuse evictions, data on nodes, and pods that cannot come back.
     pub found: Vec<Finding>,
-    /// Answers to the run's own questions.
+    /// Results of the dry runs and probes.
     pub probed: Vec<Finding>,
     /// Findings about objects that an earlier run has seen break.
     pub damage: Vec<Finding>,

@@ -99,7 +99,7 @@ impl Report {
             .filter(|finding| finding.id == Id::AddonUnsupported && !finding.ignored);
         let addons = addons.map(|finding| format!("{}: {}.", finding.object, finding.fix));
         let left =
-            (!self.left.is_empty()).then(|| format!("Left for a later part: {}.", few(&self.left)));
+            (!self.left.is_empty()).then(|| format!("Left for a later run: {}.", few(&self.left)));
         let given = self.changes.iter().chain(&self.updates).chain(&self.conditions).cloned();
         let given = route::lines(&self.route)
             .into_iter()

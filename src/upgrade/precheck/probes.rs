@@ -1,4 +1,4 @@
-//! The run's own questions to the cluster, asked once: the gate's to each API server, and dry runs of what the upgrade writes.
+//! Probes of the cluster that the run would make later, each made once: the gate's to each API server, and dry runs of what the upgrade writes.
 
 use futures::future::join_all;
 

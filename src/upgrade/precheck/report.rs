@@ -94,7 +94,7 @@ pub(crate) struct Report {
     /// Sentences about the objects that `wait_for_objects`, `drain_wait_for` and `drain_order` select.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<String>,
-    /// Hosts that lack the version, and that `--limit` leaves for a later part.
+    /// Hosts that lack the version, and that `--limit` leaves for a later run.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub left: BTreeSet<String>,
 }

@@ -181,7 +181,7 @@ impl Backup {
         let mut found = Vec::new();
         if self.control_planes().next().is_none() {
             found.push(format!(
-                "{}\nhint: use an earlier backup, such as that of the upgrade's first part",
+                "{}\nhint: use an earlier backup, such as the one from the upgrade's first run",
                 backup::NO_CONTROL_PLANE
             ));
         }

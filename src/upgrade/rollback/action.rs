@@ -357,12 +357,12 @@ fn outcome(mut plan: Plan, world: &World, left: Vec<String>) -> Result<Outcome, 
     }
     let word = match plan.case {
         Case::Nothing => "nothing to roll back".to_owned(),
-        case if world.control_planes.is_empty() => format!(
-            "case {case:?}, roll back only {} to {}",
-            few(&world.workers),
-            plan.kubelet_version
-        ),
-        case => format!("case {case:?}, roll back to {}", plan.version),
+        _ if world.control_planes.is_empty() => {
+            format!("roll back only {} to {}", few(&world.workers), plan.kubelet_version)
+        }
+        Case::A => format!("roll back the packages to {}", plan.version),
+        Case::B => format!("roll back to {} and keep the data", plan.version),
+        Case::C => format!("roll back to {} and restore etcd", plan.version),
     };
     let msg = format!("{word}: {}", plan.reasons.join("; "));
 

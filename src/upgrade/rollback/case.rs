@@ -76,7 +76,7 @@ impl Plan {
         // The user can choose a full restore, but no case that does less than the facts demand.
         self.case = match world.case {
             Some(Case::C) => {
-                self.reasons.insert(0, "case C was requested".to_owned());
+                self.reasons.insert(0, "rollback_case asks for the restore".to_owned());
                 self.etcd_downgrade = None;
                 Case::C
             }

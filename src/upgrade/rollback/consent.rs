@@ -40,7 +40,7 @@ pub(super) fn refusal(
     }
 
     Ok(Some(format!(
-        "it needs a restore of etcd (case C), which --yes does not confirm: {}\n  \
+        "it needs a restore of etcd, which --yes does not confirm: {}\n  \
          the snapshot is from {}: {}\n\
          hint: to accept that, answer the prompt on a terminal, or add -e rollback_may_restore=true:\n  {command}",
         plan.reasons.join("; "),

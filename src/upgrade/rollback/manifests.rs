@@ -124,7 +124,7 @@ pub(super) fn lost_members(world: &World, plan: &Plan, options: &str) -> Option<
     let hosts: Vec<_> = hosts.map(|(host, _)| host).collect();
     let backup = plan.backup.as_ref().filter(|_| plan.case == Case::C && !hosts.is_empty())?;
     Some(format!(
-        "case C restores etcd, whose manifest is lost on {}; reason for case C: {}\n\
+        "the rollback restores etcd, whose manifest is lost on {}; reason for the restore: {}\n\
          hint: copy it to {MANIFESTS}, or restore the files and the snapshot of the backup:\n  \
          kup-play recover {} --from backup{options}",
         few(hosts),

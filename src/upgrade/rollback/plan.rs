@@ -218,8 +218,8 @@ impl Plan {
         let whereabouts = backups::whereabouts(world, version);
         match self.case {
             Case::C if self.snapshot.is_none() => Some(format!(
-                "cannot roll back: case C restores etcd, but there is no backup of this cluster at {version} with a \
-                 snapshot: {whereabouts}; reason for case C: {}",
+                "cannot roll back: it has to restore etcd, but there is no backup of this cluster at {version} with a \
+                 snapshot: {whereabouts}; reason for the restore: {}",
                 self.reasons.join("; ")
             )),
             Case::B if self.backup.is_none() && !self.recorded && !world.objects.is_empty() => {
@@ -239,8 +239,8 @@ fn without_members(world: &World, plan: &Plan) -> Option<String> {
     let planes: Vec<_> = planes.map(|(name, _)| name).collect();
     (!planes.is_empty()).then(|| {
         format!(
-            "cannot roll back: case C restores etcd, which is external and does not run on {}: restore \
-             it with its own tools, then the hosts with their saved states; reason for case C: {}",
+            "cannot roll back: it has to restore etcd, which is external and does not run on {}: restore \
+             it with its own tools, then the hosts with their saved states; reason for the restore: {}",
             planes.join(", "),
             plan.reasons.join("; ")
         )

@@ -47,9 +47,8 @@ pub(super) fn problems(world: &World, plan: &Plan) -> Vec<String> {
     let stopped = selected.filter(|(_, host)| !host.now.stopped.is_empty());
     let problem = |(name, host)| {
         format!(
-            "case {:?} needs no restore of etcd, but {}; complete the repair that has stopped them with kup-play resume, or move \
+            "the rollback needs no restore of etcd, but {}; complete the repair that has stopped them with kup-play resume, or move \
              their manifests from {STOPPED_MANIFESTS} back to {MANIFESTS}",
-            plan.case,
             describe(name, host)
         )
     };
@@ -134,6 +133,9 @@ mod tests {
         let problems = decide([running(), stopped(None)]).expect_err("cp2 would not start");
 
         let [problem] = &problems[..] else { panic!("{problems:?}") };
-        assert!(problem.starts_with("case B needs no restore of etcd, but on cp2"), "{problem}");
+        assert!(
+            problem.starts_with("the rollback needs no restore of etcd, but on cp2"),
+            "{problem}"
+        );
     }
 }

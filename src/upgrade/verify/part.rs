@@ -12,7 +12,7 @@ use kup_host::module_utils::args::{Flag, TextList};
 use kup_host::module_utils::{Needs, needs_nothing};
 use kup_host::version::Version;
 
-/// Records in the cluster that an upgrade has left hosts for a later part, which then keeps its version. Without such hosts,
+/// Records in the cluster that an upgrade has left hosts for a later run, which then keeps its version. Without such hosts,
 /// deletes the record.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

@@ -210,7 +210,7 @@ fn check_last_line(
             is_same(world.versions(), &before[0]) && is_same(world.traces(), &before[1])
         }
         _ if line.starts_with("Nothing was") => is_same(world.versions(), &before[0]),
-        _ if line.starts_with("Half done") => oldest != newest,
+        _ if line.starts_with("Mixed versions") => oldest != newest,
         _ if line.starts_with("Not complete: all nodes run") => {
             oldest == newest && line.contains(&oldest)
         }

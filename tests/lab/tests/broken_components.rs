@@ -54,6 +54,6 @@ fn previous_control_plane_answers_and_the_next_step_works() {
     lab.ssh("cp1", "pkill -9 -x kube-apiserver; systemctl restart kubelet");
     let rollback = lab.kup("rollback --yes").run();
     println!("{rollback}");
-    assert_has(&rollback, &["no API server runs on cp1", "case B"]);
+    assert_has(&rollback, &["no API server runs on cp1", "and keep the data"]);
     lab.assert_version(old());
 }

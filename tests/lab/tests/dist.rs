@@ -89,7 +89,7 @@ fn deb_runs_the_commands_of_the_readme() {
         }
     }
     assert_eq!(versions, [new(), new(), old(), old()]);
-    assert!(user.read("run.html").contains("Verified versions"));
+    assert!(user.read("run.html").contains("Versions after the run"));
 }
 
 #[test]

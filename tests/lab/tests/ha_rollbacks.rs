@@ -19,7 +19,7 @@ fn half_done_upgrade_is_rolled_back_without_a_quorum() {
     lab.wait_for_kubeadm(&mut run, &user, "cp2");
     // kubeadm continues on the host, and the plan waits for it.
     run.kill();
-    assert_has(&lab.kup("rollback --check").run_aloud(), &["case B"]);
+    assert_has(&lab.kup("rollback --check").run_aloud(), &["and keep the data"]);
 
     // The reboot empties /tmp. cp3 has not been upgraded, and the quorum needs it or cp1.
     lab.attempt("cp1", &[MoveManifests("*", "/tmp"), Reboot]);
@@ -29,7 +29,10 @@ fn half_done_upgrade_is_rolled_back_without_a_quorum() {
 
     let output = lab.play(&user.args("rollback --yes")).run_aloud();
 
-    assert_has(&output, &["case B", "cp1 has lost the manifests", "cp3: start the kubelet"]);
+    assert_has(
+        &output,
+        &["and keep the data", "cp1 has lost the manifests", "cp3: start the kubelet"],
+    );
     // This run has the API and the journal, so it also takes over the Lease of the killed upgrade.
     assert_has(&lab.play(&user.arg("rollback.yml")).run(), &["nothing to roll back"]);
     lab.assert_version(old());

@@ -29,7 +29,7 @@ fn bad_update_costs_one_empty_node() {
 
     for (host, fault, repair, message) in [
         ("w1", plugin("bridge", "gone"), plugin("gone", "bridge"), "failed to find plugin"),
-        ("w1", forward("ip_forward", 0), forward("ip_forward", 1), "- the forwarding of packets"),
+        ("w1", forward("ip_forward", 0), forward("ip_forward", 1), "- IP forwarding"),
         (
             "w1",
             forward(OF_PODS, 0),
@@ -80,7 +80,7 @@ fn policies_and_old_faults_are_no_alarm() {
     lab.edit_system("configmap/coredns", "s/kubernetes cluster.local/kubernetes other.local/");
     system("rollout restart deployment coredns");
     lab.wait_for_rollout("kube-system", "deployment/coredns");
-    assert!(maintain(&lab).contains("the lookup of a name is not checked"));
+    assert!(maintain(&lab).contains("DNS is not checked"));
 
     system("delete daemonset kube-proxy");
     maintain(&lab);

@@ -45,7 +45,7 @@ fn one_replaced_file_upgrades_and_rolls_back_without_a_repository() {
     assert_has(&upgraded, &["starts on a copy of the cluster", &node]);
     lab.assert_version(new());
     let report = user.args("report --format html").run();
-    assert_has(&report, &["packages.yml", "Trial", "Tests of the nodes", "Verified versions"]);
+    assert_has(&report, &["packages.yml", "Trial", "Tests of the nodes", "Versions after the run"]);
 
     println!("{}", lab.play(&user.args("rollback --yes")).run());
     lab.assert_version(old());

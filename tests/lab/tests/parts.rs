@@ -19,7 +19,7 @@ fn nobody_notices_an_upgrade_in_three_parts() {
 
     assert_has(
         &upgrade().args("--limit kube_control_plane").run(),
-        &["finished a part", "host-w1, host-w2"],
+        &["finished the selected nodes", "host-w1, host-w2"],
     );
     assert_has(&upgrade().args("--limit host-w1").run(), &["2 nodes are left"]);
     lab.assert_released();

@@ -81,10 +81,10 @@ impl fmt::Display for Check {
             Self::CsiDriver(name) => write!(f, "the CSI driver {name}"),
             Self::DeviceDriver(name) => write!(f, "the devices of {name}"),
             Self::Kubelet => f.write_str("the connection from the API server to the kubelet"),
-            Self::Forwarding => f.write_str("the forwarding of packets"),
+            Self::Forwarding => f.write_str("IP forwarding"),
             Self::Pod => f.write_str("the start of a pod"),
             Self::ApiService => f.write_str("the connection to the API's Service"),
-            Self::Lookup => f.write_str("the lookup of a name"),
+            Self::Lookup => f.write_str("DNS"),
             Self::Peer => f.write_str("the connection to a pod on another node"),
             Self::Service(name) => write!(f, "the connection to Service {name}"),
         }

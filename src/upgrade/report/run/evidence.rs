@@ -79,6 +79,6 @@ fn title(topic: Topic) -> &'static str {
         Topic::Edits => "Manual edits",
         Topic::NodeTest => "Tests of the nodes",
         Topic::Updates => "Updated packages",
-        Topic::Versions => "Verified versions",
+        Topic::Versions => "Versions after the run",
     }
 }

@@ -154,13 +154,13 @@ impl RunReport {
             }
             _ if self.is_upgrade() && planned > 0 && done >= planned => finished,
             Some(all) if self.is_upgrade() && done == 0 && Some(all.control_plane) == wanted => {
-                format!("Half done: the control plane runs {to}, but not all kubelets do")
+                format!("Mixed versions: the control plane runs {to}, but not all kubelets do")
             }
             _ if self.is_upgrade() && planned > 0 => {
-                format!("Half done: {done} of {planned} nodes run {to}")
+                format!("Mixed versions: {done} of {planned} nodes run {to}")
             }
             Some(all) => format!(
-                "Half done: the cluster runs versions from {} to {}",
+                "Mixed versions: the cluster runs versions from {} to {}",
                 all.oldest, all.newest
             ),
             None => format!(

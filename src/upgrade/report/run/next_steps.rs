@@ -124,7 +124,7 @@ impl RunReport {
             let limit: Vec<_> = self.facts.absent.iter().map(|host| format!("!{host}")).collect();
             words += &format!(" --limit {}", quoted(&limit.join(",")));
         }
-        self.step(&words, "upgrades the rest; --limit selects another part")
+        self.step(&words, "upgrades the rest; --limit selects some of them")
     }
 
     /// Returns the commands that continue a run that has not finished.

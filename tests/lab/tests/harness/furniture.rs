@@ -116,7 +116,10 @@ fn roll_back_after_edits(lab: &Lab, user: &Test) {
 
     let plan = user.args("rollback --yes --check").run();
     assert!(!plan.contains("Unable to parse"), "{plan}");
-    assert_has(&plan, &["case B", "kube-scheduler.yaml: --kube-api-qps", "coredns: data.Corefile"]);
+    assert_has(
+        &plan,
+        &["and keep the data", "kube-scheduler.yaml: --kube-api-qps", "coredns: data.Corefile"],
+    );
     assert_eq!(lab.versions(), vec![new(); lab.hosts().len()]);
 
     let user = user.with_hooks();

@@ -54,5 +54,9 @@ pub(crate) fn keeps_data() -> bool {
 
 /// Returns the words with which a rollback of the control plane announces itself.
 pub(crate) fn expected_case() -> String {
-    format!("case {}, roll back to {}", if keeps_data() { "B" } else { "C" }, number(old()))
+    format!(
+        "roll back to {} and {}",
+        number(old()),
+        if keeps_data() { "keep the data" } else { "restore etcd" }
+    )
 }
