@@ -1,6 +1,7 @@
 //! `kup-play init`: copies of the built-in playbooks, for editing.
 
 mod replacements;
+mod schemas;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -11,6 +12,7 @@ use clap::Parser;
 use serde_yaml::{Mapping, Value as Yaml};
 use similar::TextDiff;
 
+use super::schema;
 use crate::cli::error::CommandResult;
 use crate::cli::options::common;
 use crate::encoding;
@@ -74,10 +76,8 @@ fn write_inventory(directory: &Path, source: &str) -> Result<String> {
     if path.exists() {
         bail!("cannot write the inventory: {} already exists", path.display());
     }
-    let text = hosts_of(source)?;
-    fs::create_dir_all(directory)
-        .and_then(|()| fs::write(&path, text))
-        .with_context(|| format!("cannot write {}", path.display()))?;
+    let text = schemas::attach(directory, INVENTORY, schema::File::Inventory, &hosts_of(source)?)?;
+    fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))?;
 
     let name = quoted(&path.display().to_string());
     eprintln!(
@@ -93,10 +93,16 @@ fn write_copy(directory: &Path) -> Result<()> {
     let files = copied_files();
     refuse_edited(directory, &files)?;
 
-    let variables = variables_file::template();
+    let variables = schemas::attach(
+        directory,
+        variables_file::PATH,
+        schema::File::Vars,
+        &variables_file::template(),
+    )?;
+    let example = schemas::attach(directory, INVENTORY, schema::File::Inventory, EXAMPLE)?;
     let files = files.iter().map(|file| (&*file.path, &*file.text));
     // These belong to the user, so other contents are not a reason to stop.
-    let own = [("README.md", README), (variables_file::PATH, &*variables), (INVENTORY, EXAMPLE)];
+    let own = [("README.md", README), (variables_file::PATH, &*variables), (INVENTORY, &*example)];
     print!("{}", write_missing(directory, files.chain(own))?);
 
     let place = if directory == Path::new(".") { "" } else { " in that directory" };

@@ -27,7 +27,7 @@ pub(super) struct Options {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum File {
+pub(super) enum File {
     Playbook,
     /// Files of tasks, for include_tasks and roles
     Tasks,
@@ -36,16 +36,21 @@ enum File {
     Vars,
 }
 
-pub(super) fn run(options: Options) -> CommandResult {
-    let schema = match options.kind {
-        File::Playbook => playbook::playbook(),
-        File::Tasks => playbook::tasks(),
-        File::Inventory => inventory(),
-        File::Vars => {
-            json!({"$schema": DIALECT, "type": ["object", "null"], "properties": variables()})
+impl File {
+    pub(super) fn schema(self) -> Json {
+        match self {
+            Self::Playbook => playbook::playbook(),
+            Self::Tasks => playbook::tasks(),
+            Self::Inventory => inventory(),
+            Self::Vars => {
+                json!({"$schema": DIALECT, "type": ["object", "null"], "properties": variables()})
+            }
         }
-    };
-    println!("{schema:#}");
+    }
+}
+
+pub(super) fn run(options: Options) -> CommandResult {
+    println!("{:#}", options.kind.schema());
     Ok(())
 }
 
