@@ -10,13 +10,14 @@
 # make dist          builds the packages of a release in target/dist: docs/releasing.md
 # make test-dist     also installs them, and uses them on a cluster and on an emulated arm64 host
 # make test-versions KUBERNETES=DIR   runs scenarios with other versions of Kubernetes: tests/lab/README.md
-# make lint          also checks rustdoc, the dependencies (advisories, licences, unused ones), and the schemas in an editor
+# make site          builds the manual as a searchable site in target/site, and checks its links
+# make lint          also checks rustdoc, the site, the dependencies (advisories, licences, unused ones), and the schemas in an editor
 # make bench         compares kup-play with other tools and plain ssh: docs/benchmarks.md
 # make instructions  counts the instructions of fixed work with valgrind: docs/benchmarks.md
 
 CARGO ?= cargo
 
-.PHONY: build test test-api test-cluster chaos test-release bench instructions demo demo-recording check lint
+.PHONY: build test test-api test-cluster chaos test-release bench instructions demo demo-recording check site lint
 
 TARGET = $(or $(CARGO_TARGET_DIR),target)/$(shell rustc -vV | sed -n 's/host: //p')
 
@@ -80,7 +81,10 @@ demo:
 demo-recording:
 	@tests/demo/run --record
 
-lint: check
+site:
+	packaging/site
+
+lint: check site
 	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --workspace --no-deps --document-private-items --locked
 	@$(CARGO) deny --version >/dev/null || $(CARGO) install --locked cargo-deny
 	@$(CARGO) machete --version >/dev/null || $(CARGO) install --locked cargo-machete@0.9.1
