@@ -2,5 +2,5 @@ apiVersion: v2
 name: kup-play
 description: Upgrades kubeadm clusters as ClusterUpgrade objects describe it
 type: application
-version: 0.6.0
-appVersion: 0.6.0
+version: 0.7.0
+appVersion: 0.7.0

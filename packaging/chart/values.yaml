@@ -1,5 +1,5 @@
 # Image of kup-play, for the operator and for its Jobs.
-image: kup-play:0.6.0
+image: kup-play:0.7.0
 # Secrets for its registry, such as [{name: registry}], for the operator and for its Jobs.
 imagePullSecrets: []
 # With several replicas, one is the leader.
