@@ -12,6 +12,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use rustix::fs::Access;
 use rustix::process::{Pid, Signal, geteuid, kill_process};
+use serde::Deserialize;
 use serde_json::Value as Json;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -32,6 +33,14 @@ pub(super) const REPORT_TITLE: &str = "== Report of the run";
 
 /// Columns of the findings in the log.
 const WIDTH: usize = 120;
+/// The log has only the findings, and no lines about what was not checked.
+const GAPS: &str = "";
+
+/// The output of a command that has failed before its result.
+#[derive(Deserialize)]
+struct Refusal {
+    error: String,
+}
 /// Time between two looks at the run of an earlier pod.
 const PAUSE: Duration = Duration::from_secs(2);
 /// File in which the kubelet expects the reason for the end, and the number of bytes that it reads.
@@ -104,16 +113,16 @@ fn precheck(arguments: &[OsString]) -> Result<u8> {
 
     let problem = match serde_json::from_slice::<Report>(&output.stdout) {
         Ok(report) => {
-            print!("{}", report.text(WIDTH, ""));
+            print!("{}", report.text(WIDTH, GAPS));
             // A person could still give the password, but a run of the operator cannot.
             let stops =
                 |finding: &&Finding| finding.stops() || finding.id == Id::BackupPasswordMissing;
             report.findings.iter().find(stops).map(Finding::line)
         }
-        Err(_) => {
-            let document = serde_json::from_slice::<Json>(&output.stdout).unwrap_or_default();
-            Some(document["error"].as_str().unwrap_or("it has ended without a result").to_owned())
-        }
+        Err(_) => Some(match serde_json::from_slice(&output.stdout) {
+            Ok(Refusal { error }) => error,
+            Err(_) => "it has ended without a result".to_owned(),
+        }),
     };
     let Some(problem) = problem else { return Ok(0) };
 

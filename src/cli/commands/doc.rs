@@ -1,8 +1,11 @@
 //! `kup-play doc`: settings, findings, modules, keywords and the state of a run.
 
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+
 use anyhow::{Context, Result, anyhow};
 use clap::{Parser, ValueEnum};
-use clap_complete::ArgValueCompleter;
+use clap_complete::{ArgValueCompleter, CompletionCandidate};
 
 use super::text_layout;
 use crate::cli::docs::{examples, keywords, module_docs, setting_docs, state_docs, without_links};
@@ -36,7 +39,7 @@ const INDENT: &str = "      ";
 #[command(name = "kup-play doc", version)]
 pub(super) struct Options {
     /// Name to explain, such as drain_timeout, bare-pod, kubectl_drain or kup.node [default: list the modules]
-    #[arg(value_name = "NAME", add = ArgValueCompleter::new(completers::documented_names))]
+    #[arg(value_name = "NAME", add = ArgValueCompleter::new(names))]
     pub name: Option<String>,
 
     /// List all modules, or all names of --type
@@ -83,6 +86,12 @@ pub(super) fn run(options: Options) -> CommandResult {
     };
     print!("{text}");
     Ok(())
+}
+
+fn names(current: &OsStr) -> Vec<CompletionCandidate> {
+    let subjects = Subject::value_variants().iter().filter(|subject| **subject != Subject::Config);
+    let names = subjects.flat_map(|subject| subject.summaries()).map(|(name, _)| name);
+    completers::candidates(current, names.collect::<BTreeSet<_>>())
 }
 
 fn overview() -> String {

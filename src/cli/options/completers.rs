@@ -5,21 +5,17 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use clap::ValueEnum;
 use clap_complete::CompletionCandidate;
 use clap_complete::engine::{PathCompleter, ValueCompleter};
 
 use super::common;
 use crate::actions::Registry;
-use crate::cli::docs::{keywords, state_docs};
 use crate::engine::{Prepared, Settings};
 use crate::journal::{State, Store, Summary};
 use crate::settings::Config;
 use crate::template::Layer;
 use crate::upgrade::MODULES;
-use crate::upgrade::declarations;
 use crate::upgrade::playbooks::builtin;
-use crate::upgrade::precheck::Id;
 use crate::upgrade::report::RunReport;
 /// Completers get only the word that they complete.
 static TYPED: OnceLock<Typed> = OnceLock::new();
@@ -59,7 +55,7 @@ impl Typed {
     }
 }
 
-fn candidates<S: AsRef<str>>(
+pub(crate) fn candidates<S: AsRef<str>>(
     current: &OsStr,
     names: impl IntoIterator<Item = S>,
 ) -> Vec<CompletionCandidate> {
@@ -111,18 +107,6 @@ fn runs_that(current: &OsStr, suits: impl Fn(State) -> bool) -> Vec<CompletionCa
 /// Completes the name of a module.
 pub(crate) fn module_names(current: &OsStr) -> Vec<CompletionCandidate> {
     modules_in(&MODULES, current)
-}
-
-/// Completes the name of a setting, a finding or a module.
-pub(crate) fn documented_names(current: &OsStr) -> Vec<CompletionCandidate> {
-    let findings: Vec<_> = Id::value_variants().iter().map(|id| id.name()).collect();
-    let mut names: BTreeSet<&str> = MODULES.names().into_iter().collect();
-    names.extend(declarations::get().settings().map(|(name, _)| name));
-    names.extend(findings.iter().map(String::as_str));
-    names.extend(keywords::ALL.iter().map(|keyword| keyword.name));
-    let state = state_docs::all();
-    names.extend(state.iter().map(|part| part.path.as_str()));
-    candidates(current, names)
 }
 
 pub(crate) fn modules_in(registry: &Registry, current: &OsStr) -> Vec<CompletionCandidate> {

@@ -1,12 +1,14 @@
 //! The parts of the playbooks without which a run fails halfway. `--check` alone would not notice their absence, because
 //! it changes nothing that a later step could miss.
 
+use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::copies::{Copy, normal};
 use crate::playbook::Task;
 use crate::source::{Error, Node};
 use crate::upgrade::MODULES;
+use kup_node::partial;
 
 const WORKERS: &str = "upgrade-worker.yml";
 
@@ -72,7 +74,7 @@ const HELP: &str = "put it back, or add a task of your own that does its work; k
 /// The nodes that a run has to upgrade.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 pub(crate) enum Extent {
-    /// Those that its tags or its limit leave.
+    /// The nodes that its tags and its limit select.
     Part,
     ControlPlane,
     All,
@@ -139,7 +141,7 @@ fn is_same(task: &Task, other: &Task) -> bool {
     task.module == other.module && name(task) == name(other)
 }
 
-fn argument(task: &Task, name: &str) -> Option<Json> {
+pub(super) fn argument(task: &Task, name: &str) -> Option<Json> {
     task.arguments.as_ref()?.get(name).map(Node::to_json)
 }
 
@@ -166,6 +168,12 @@ fn is_kept(copy: &Copy, file: &str, original: &Task) -> bool {
     essential(copy, file, name(original)).any(has_action)
 }
 
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Schema {
+    required: Vec<String>,
+}
+
 /// Refuses a task that has lost an argument which its module requires. The loader cannot tell that from templates.
 fn check_arguments(task: &Task, original: &Task) -> Result<(), Error> {
     let given = original.arguments.as_ref().and_then(Node::as_map).unwrap_or_default();
@@ -183,11 +191,10 @@ fn check_arguments(task: &Task, original: &Task) -> Result<(), Error> {
     {
         return Ok(());
     }
-    let schema = (module.schema)().to_value();
+    let Schema { required } = partial::from_json(&(module.schema)().to_value());
     let is_required = |name: &&str| {
-        let required =
-            schema["required"].as_array().into_iter().flatten().any(|required| required == name);
-        required || task.module == "set_fact" && lost.len() == given.len()
+        required.iter().any(|required| required == name)
+            || task.module == "set_fact" && lost.len() == given.len()
     };
     match lost.iter().copied().find(is_required) {
         Some(name) => Err(task.span.error(format!("{} needs the argument '{name}'", task.module))),

@@ -4,8 +4,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::copies::Copy;
+use super::essentials::argument;
 use crate::playbook::Task;
-use crate::source::Node;
 
 /// Whether the playbooks of the run still have each step.
 #[derive(Clone, Copy, Debug, Serialize, JsonSchema)]
@@ -38,6 +38,5 @@ impl Steps {
 }
 
 fn is_node_test(task: &Task) -> bool {
-    let state = task.arguments.as_ref().and_then(|arguments| arguments.get("state"));
-    task.module == "node_test" && state.and_then(Node::as_str) == Some("passed")
+    task.module == "node_test" && argument(task, "state").is_some_and(|state| state == "passed")
 }

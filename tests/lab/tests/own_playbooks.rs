@@ -81,7 +81,7 @@ fn packages_with_other_names_are_upgraded_and_rolled_back() {
     offer_renamed(&lab, "w1", "acmeMINOR-");
     let names = format!("acme{0}-kubeadm acme{0}-kubelet acme{0}-kubectl", number(minor(old())));
     lab.ssh("w1", &format!(
-        "rm {LIST}; apt-get update -qq; apt-get install -y --allow-change-held-packages {names} && apt-mark hold {names} && \
+        "rm {LIST}; apt-get update -qq; apt-mark unhold kubeadm kubelet kubectl; apt-get install -y {names} && apt-mark hold {names} && \
          systemctl enable --now kubelet"
     ));
     offer_renamed(&lab, "cp1", "site-");
