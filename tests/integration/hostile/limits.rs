@@ -6,8 +6,8 @@ use crate::support::test::Test;
 
 /// Memory of the program in KB (`ulimit -v`).
 const MEMORY: u64 = 1 << 20;
-/// CPU time in seconds (`ulimit -t`), for a build without optimisation.
-const WORK: u64 = 30;
+/// CPU time in seconds (`ulimit -t`), for a build without optimisation on a slow machine. Unbounded work would take hours.
+const WORK: u64 = 120;
 /// Time in seconds, for a program that waits for ever.
 const TIME: u64 = 600;
 
