@@ -66,8 +66,18 @@ fn edit_works_or_is_refused_or_is_named() {
 fn removed_steps_stay_away_and_handlers_precede_the_uncordon() {
     let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
     let user = copy(&cluster, &hosts);
-    find(&user, "upgrade.yml", "trial.yml", Change::Remove).apply(&user);
-    find(&user, "tasks/node.yml", "node-test.yml", Change::Remove).apply(&user);
+    // The steps that can go, according to the copy's README.
+    for (file, step) in [
+        ("upgrade.yml", "precheck.yml"),
+        ("upgrade.yml", "download.yml"),
+        ("upgrade.yml", "trial.yml"),
+        ("upgrade-cp.yml", "edits.yml"),
+        ("upgrade-worker.yml", "edits.yml"),
+        ("tasks/node.yml", "Wait until these nodes can be taken down"),
+        ("tasks/node.yml", "node-test.yml"),
+    ] {
+        find(&user, file, step, Change::Remove).apply(&user);
+    }
     find(&user, "kubeadm/kubelet.yml", "Restart the kubelet", Change::AddStep).apply(&user);
 
     let output = user.args("upgrade.yml -e").arg(format!("kube_version={}", new())).run();
