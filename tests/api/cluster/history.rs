@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use futures::{AsyncBufReadExt, StreamExt};
 use http::Request;
 use serde_json::{Value as Json, json};
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use super::{Cluster, Kind, Pod};
 
@@ -16,13 +17,26 @@ pub(crate) struct History<'a> {
     cluster: &'a Cluster,
     kind: Kind<'static>,
     list: Json,
+    /// The lines of a watch. It starts at once, because the API server keeps changes only for a short time.
+    changes: UnboundedReceiver<String>,
 }
 
 impl Cluster {
     /// Begins the history of a kind, which must have an object when it ends.
     pub(crate) fn history(&self, kind: Kind<'static>) -> History<'_> {
         let list = self.client.try_get(&kind.collection()).expect("cannot list objects");
-        History { cluster: self, kind, list }
+        let version = list["metadata"]["resourceVersion"].as_str().expect("a version");
+        let path = format!("{}?watch=1&resourceVersion={version}", kind.collection());
+        let request = Request::get(path).body(Vec::new()).expect("invalid request");
+        let (client, (sender, changes)) = (self.client.kube.clone(), unbounded_channel());
+        self.runtime.spawn(async move {
+            let mut lines =
+                std::pin::pin!(client.request_stream(request).await.expect("cannot watch").lines());
+            while let Some(line) = lines.next().await
+                && sender.send(line.expect("cannot watch")).is_ok()
+            {}
+        });
+        History { cluster: self, kind, list, changes }
     }
 }
 
@@ -69,7 +83,7 @@ impl History<'_> {
 
     /// Calls a function with all objects, at first and after each change until now.
     fn replay(self, mut visit: impl FnMut(&BTreeMap<String, Json>)) {
-        let Self { cluster, kind, list } = self;
+        let Self { cluster, kind, list, mut changes } = self;
         let items = list["items"].as_array().expect("a list has items").iter();
         let mut objects: BTreeMap<_, _> = items.map(|item| (name(item), item.clone())).collect();
         visit(&objects);
@@ -79,24 +93,18 @@ impl History<'_> {
         let last = all.iter().find(|object| is_staying(object)).expect("an object to mark");
         cluster.patch(kind, &name(last), json!({"metadata": {"labels": {END: version}}}));
 
-        let path = format!("{}?watch=1&resourceVersion={version}", kind.collection());
-        let request = Request::get(path).body(Vec::new()).expect("invalid request");
-        cluster.runtime.block_on(async {
-            let changes = cluster.client.kube.request_stream(request).await;
-            let mut lines = std::pin::pin!(changes.expect("cannot watch").lines());
-            loop {
-                let line = lines.next().await.expect("the watch has ended").expect("cannot watch");
-                let change: Json = serde_json::from_str(&line).expect("invalid JSON");
-                let object = &change["object"];
-                match change["type"].as_str() {
-                    _ if object["metadata"]["labels"][END] == version => return,
-                    Some("ADDED" | "MODIFIED") => objects.insert(name(object), object.clone()),
-                    Some("DELETED") => objects.remove(&name(object)),
-                    _ => panic!("cannot watch: {change}"),
-                };
-                visit(&objects);
-            }
-        });
+        loop {
+            let line = changes.blocking_recv().expect("the watch has ended");
+            let change: Json = serde_json::from_str(&line).expect("invalid JSON");
+            let object = &change["object"];
+            match change["type"].as_str() {
+                _ if object["metadata"]["labels"][END] == version => return,
+                Some("ADDED" | "MODIFIED") => objects.insert(name(object), object.clone()),
+                Some("DELETED") => objects.remove(&name(object)),
+                _ => panic!("cannot watch: {change}"),
+            };
+            visit(&objects);
+        }
     }
 }
 
