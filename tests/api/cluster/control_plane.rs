@@ -1,19 +1,22 @@
 //! etcd, API server, controller manager and scheduler as processes on loopback.
 
 use std::fs;
-use std::net::TcpStream;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
-use std::process::Command;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use http::Method;
 use serde_json::json;
 use tempfile::TempDir;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::{Builder, Runtime};
 
-use super::client::Client;
-use super::port::Port;
+use super::client::{Client, JSON};
 use super::process::Process;
-use super::wait;
+use super::servers::Servers;
+use super::store::Store;
+use super::{certificates, wait};
 
 /// Controllers that tests need.
 const CONTROLLERS: &str = "daemonset,deployment,disruption,endpoint,endpointslice,garbagecollector,job,\
@@ -30,137 +33,146 @@ podMaxBackoffSeconds: 1
 profiles: [{plugins: {score: {enabled: [{name: NodeAffinity, weight: 100}]}}}]
 ";
 
-/// The processes of one cluster, and their files.
+const NAMESPACES: [&str; 4] = ["default", "kube-system", "kube-public", "kube-node-lease"];
+
+/// The control plane of one test.
 pub(super) struct ControlPlane {
-    processes: Vec<Process>,
-    _ports: [Port; 3],
-    directory: TempDir,
+    controllers: Vec<Process>,
+    /// Forwards the test's own port to the API server. A run that outlives its test thus cannot reach the next one.
+    forwarder: Option<Runtime>,
+    servers: Servers,
+    files: TempDir,
     pub(super) kubeconfig: String,
 }
 
 impl ControlPlane {
-    /// Starts etcd and the API server.
+    /// Returns an API server that is ready, and has only its own objects.
     pub(super) fn start() -> Self {
-        let directory = tempfile::tempdir().expect("cannot create a temporary directory");
-        let path = directory.path();
-        let ports = [(); 3].map(|()| Port::reserve());
-        let [etcd, peer, api] = ports.each_ref().map(Port::address);
-
-        let options = format!(
-            "--data-dir=etcd --unsafe-no-fsync --heartbeat-interval=20 --election-timeout=200
-             --listen-client-urls=http://{etcd} --advertise-client-urls=http://{etcd}
-             --listen-peer-urls=http://{peer} --initial-advertise-peer-urls=http://{peer}
-             --initial-cluster=default=http://{peer}"
-        );
-        let mut processes = vec![Process::start("etcd", path, &options)];
-
-        create_certificate(path);
-        let token = format!("{:032x}", rand::random::<u128>());
-        write(path, "tokens.csv", &format!("{token},admin,admin,system:masters\n"));
-        let kubeconfig = kubeconfig(path, &format!("https://{api}"), &token);
-        write(path, "kubeconfig", &kubeconfig);
-
-        // After a refused connection, the API server would pause for a second.
-        wait::until("etcd", || {
-            processes[0].assert_running();
-            TcpStream::connect(etcd).is_ok()
-        });
-
-        // The addresses of Services are on loopback too, because the API server calls webhooks there.
-        let options = format!(
-            "--etcd-servers=http://{etcd} --bind-address=127.0.0.1 --secure-port={}
-             --advertise-address=127.0.0.1 --endpoint-reconciler-type=none
-             --service-cluster-ip-range=127.96.0.0/24
-             --tls-cert-file=tls.crt --tls-private-key-file=tls.key
-             --client-ca-file=users.crt --token-auth-file=tokens.csv --authorization-mode=Node,RBAC
-             --service-account-issuer=https://{api}
-             --service-account-key-file=tls.crt --service-account-signing-key-file=tls.key
-             --disable-admission-plugins=ServiceAccount,TaintNodesByCondition
-             --enable-priority-and-fairness=false",
-            api.port()
-        );
-        processes.push(Process::start("kube-apiserver", path, &options));
-        Self { processes, _ports: ports, directory, kubeconfig }
+        loop {
+            let mut control_plane = Self::connect(Servers::claim());
+            if control_plane.prepare() {
+                return control_plane;
+            }
+        }
     }
 
-    /// Waits until the API server is ready, and has created its namespaces.
-    pub(super) fn wait_for_api(&mut self, client: &Client) {
-        let namespaces = ["default", "kube-system", "kube-public", "kube-node-lease"];
-        let namespaces = namespaces.map(|name| format!("/api/v1/namespaces/{name}"));
-        for path in ["/readyz".to_owned()].iter().chain(&namespaces) {
+    fn connect(servers: Servers) -> Self {
+        let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
+        let runtime = runtime.expect("cannot start a runtime");
+        let listener = runtime.block_on(TcpListener::bind((Ipv4Addr::LOCALHOST, 0)));
+        let listener = listener.expect("cannot bind a port");
+        let address = listener.local_addr().expect("the socket is bound");
+        let api = servers.api;
+        runtime.spawn(async move {
+            while let Ok((connection, _)) = listener.accept().await {
+                tokio::spawn(forward(connection, api));
+            }
+        });
+
+        let files = tempfile::tempdir().expect("cannot create a temporary directory");
+        let kubeconfig = kubeconfig(&servers, address);
+        Self { controllers: Vec::new(), forwarder: Some(runtime), servers, files, kubeconfig }
+    }
+
+    /// Waits for the API server, and removes what an earlier test has left. Returns false if that is impossible.
+    fn prepare(&mut self) -> bool {
+        let runtime = self.forwarder.as_ref().expect("the forwarder runs").handle();
+        let (client, store) =
+            (Client::new(&self.kubeconfig, runtime), Store::new(self.servers.etcd, runtime));
+        let wait_for = |path: &str| {
             wait::for_ok("the API server", || {
-                self.processes.iter_mut().for_each(Process::assert_running);
                 client.try_get(path).map_err(|error| error.to_string())
             });
+        };
+        wait_for("/readyz");
+
+        match &self.servers.initial {
+            Some(initial) if store.reset(initial) => {}
+            Some(_) => {
+                self.servers.initial = None;
+                return false;
+            }
+            None => {
+                wait_for("/api/v1/namespaces/default/services/kubernetes");
+                wait_for(
+                    "/api/v1/namespaces/kube-system/configmaps/extension-apiserver-authentication",
+                );
+                self.servers.initial = Some(store.contents());
+            }
         }
+
+        for name in NAMESPACES {
+            let namespace = json!({"metadata": {"name": name}});
+            let created =
+                runtime.block_on(client.send(Method::POST, "/api/v1/namespaces", JSON, &namespace));
+            // The API server also creates them, once a minute.
+            if let Some(error) = created.err().filter(|error| error.code != Some(409)) {
+                panic!("{error}");
+            }
+        }
+        true
     }
 
     /// Starts the controller manager and the scheduler. They know all existing nodes before they begin to work.
     pub(super) fn start_controllers(&mut self) {
-        let path = self.directory.path();
+        let path = self.files.path();
+        write(path, "kubeconfig", &kubeconfig(&self.servers, self.servers.api));
         // No node fails because the machine is slow.
         let options = format!(
             "--kubeconfig=kubeconfig --secure-port=0 --leader-elect=false
-
              --node-monitor-grace-period=1h --pvclaimbinder-sync-period=1s
              --kube-api-qps=500 --kube-api-burst=500 --controllers={CONTROLLERS}"
         );
-        self.processes.push(Process::start("kube-controller-manager", path, &options));
+        self.controllers.push(Process::start("kube-controller-manager", path, &options));
 
         write(path, "scheduler.yml", SCHEDULER);
         let options = "--config=scheduler.yml --secure-port=0";
-        self.processes.push(Process::start("kube-scheduler", path, options));
+        self.controllers.push(Process::start("kube-scheduler", path, options));
     }
 
-    /// Returns an administrator's certificate without extensions, which OpenSSL 3.0 issues in version 1, and its key.
+    /// Returns a new certificate and key of an administrator.
     pub(super) fn issue_certificate(&self) -> [String; 2] {
-        let path = self.directory.path();
-        let request =
-            "req -config openssl.cnf -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes
-            -subj /O=system:masters/CN=ann -keyout ann.key -out ann.csr";
-        openssl(path, request);
-        openssl(
-            path,
-            "x509 -req -in ann.csr -CA users.crt -CAkey users.key -set_serial 2 -out ann.crt",
-        );
-        ["ann.crt", "ann.key"]
-            .map(|name| fs::read_to_string(path.join(name)).expect("cannot read a certificate"))
+        certificates::issue(&self.servers.directory)
     }
 
     /// Returns the directory that has `tls.crt` and `tls.key` for 127.0.0.1 and the Services in `default`.
     pub(super) fn directory(&self) -> &Path {
-        self.directory.path()
+        &self.servers.directory
+    }
+
+    /// Returns a directory that is removed at the end of the test.
+    pub(super) fn scratch(&self) -> &Path {
+        self.files.path()
     }
 }
 
-/// Creates a self-signed certificate, whose key also signs the tokens of service accounts, and a CA for clients.
-fn create_certificate(directory: &Path) {
-    // The system's configuration would make it a CA, which rustls refuses for a server.
-    write(directory, "openssl.cnf", "[req]\ndistinguished_name = name\n[name]\n");
-    let options = "req -config openssl.cnf -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes
-        -subj /CN=kubernetes -addext subjectAltName=IP:127.0.0.1,DNS:*.default.svc -keyout tls.key -out tls.crt";
-    openssl(directory, options);
-    let options = "req -config openssl.cnf -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes
-        -subj /CN=users -addext basicConstraints=CA:true -keyout users.key -out users.crt";
-    openssl(directory, options);
+impl Drop for ControlPlane {
+    fn drop(&mut self) {
+        self.controllers.clear();
+        self.forwarder = None;
+        match self.servers.initial.is_some() && !std::thread::panicking() {
+            true => self.servers.release(),
+            false => self.servers.discard(),
+        }
+    }
 }
 
-fn openssl(directory: &Path, options: &str) {
-    let output =
-        Command::new("openssl").args(options.split_whitespace()).current_dir(directory).output();
-    let output = output.expect("cannot run openssl");
-    assert!(output.status.success(), "cannot create a certificate: {output:?}");
+async fn forward(mut client: TcpStream, api: SocketAddr) -> std::io::Result<(u64, u64)> {
+    let mut server = TcpStream::connect(api).await?;
+    client.set_nodelay(true)?;
+    server.set_nodelay(true)?;
+    tokio::io::copy_bidirectional_with_sizes(&mut client, &mut server, 1 << 16, 1 << 16).await
 }
 
-fn kubeconfig(directory: &Path, server: &str, token: &str) -> String {
-    let certificate = fs::read(directory.join("tls.crt")).expect("cannot read the certificate");
-    let cluster =
-        json!({"server": server, "certificate-authority-data": STANDARD.encode(certificate)});
+fn kubeconfig(servers: &Servers, address: SocketAddr) -> String {
+    let certificate =
+        fs::read(servers.directory.join("tls.crt")).expect("cannot read the certificate");
+    let cluster = json!({"server": format!("https://{address}"), "certificate-authority-data": STANDARD.encode(certificate)});
     let context = "kubernetes-admin@kubernetes";
     let kubeconfig = json!({
         "apiVersion": "v1", "kind": "Config", "current-context": context,
         "clusters": [{"name": "kubernetes", "cluster": cluster}],
-        "users": [{"name": "admin", "user": {"token": token}}],
+        "users": [{"name": "admin", "user": {"token": servers.token}}],
         "contexts": [{"name": context, "context": {"cluster": "kubernetes", "user": "admin"}}],
     });
     kubeconfig.to_string()

@@ -2,6 +2,7 @@
 
 mod app;
 mod breakpoint;
+mod certificates;
 mod client;
 mod containers;
 mod control_plane;
@@ -20,6 +21,8 @@ mod port;
 mod process;
 mod proxy;
 mod replication;
+mod servers;
+mod store;
 mod user;
 pub(crate) mod wait;
 mod webhook;
@@ -70,9 +73,8 @@ impl Cluster {
         let nodes = nodes.to_vec();
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
         let runtime = runtime.expect("cannot start a runtime");
-        let mut control_plane = ControlPlane::start();
+        let control_plane = ControlPlane::start();
         let client = Client::new(&control_plane.kubeconfig, runtime.handle());
-        control_plane.wait_for_api(&client);
 
         let mut cluster = Self {
             client,

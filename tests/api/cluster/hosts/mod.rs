@@ -191,7 +191,7 @@ impl Cluster {
             manages_proxy: false,
             pace: |_| Duration::ZERO,
             objects: Objects::create(self),
-            files: Files::create(),
+            files: Files::create(self.control_plane.scratch()),
             admin_conf: self.control_plane.kubeconfig.clone(),
         }));
         let pause = Arc::new(Pause::default());

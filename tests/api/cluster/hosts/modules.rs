@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::net::{IpAddr, Ipv4Addr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use base64::Engine;
@@ -41,8 +41,8 @@ const UPSTREAM: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 53));
 pub(super) struct Files(TempDir);
 
 impl Files {
-    pub(super) fn create() -> Self {
-        let files = Self(TempDir::new().expect("a temporary directory"));
+    pub(super) fn create(parent: &Path) -> Self {
+        let files = Self(TempDir::new_in(parent).expect("a temporary directory"));
         fs::write(files.path("file"), "data").expect("cannot write a file");
 
         let file = File::create(files.archive()).expect("cannot create the archive");
