@@ -68,7 +68,7 @@ pub(super) fn unpacked(
     found.ok_or_else(|| failure(&format!("it has no {program}")))
 }
 
-/// Returns whether a path in a package is that of a program, and not that of its completion or its settings.
+/// Returns whether a path in a package is the program itself, and not its completion or its settings.
 pub(super) fn is_program(path: &Path, program: &str) -> bool {
     ["bin", "sbin"].iter().any(|directory| path.ends_with(Path::new(directory).join(program)))
 }

@@ -62,7 +62,7 @@ pub type Available = BTreeMap<String, Vec<String>>;
 
 /// A way to install programs on a host.
 ///
-/// Names are those of packages. The manager that [`of_kubelet`] returns takes those of the programs instead: `kubeadm`,
+/// It takes package names. The manager that [`of_kubelet`] returns takes program names instead: `kubeadm`,
 /// `kubelet` and `kubectl`, whatever their packages are called.
 /// Versions are strings of the manager (`1.34.2-1.1`); callers compare them with patterns, or with `Version::parse`.
 /// Methods without a default have to be implemented by every manager. Only `set_held`, `refresh`, `download`, `prepare`,

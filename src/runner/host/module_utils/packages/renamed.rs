@@ -34,7 +34,7 @@ impl Renamed {
         Naming::read(context, self.0)
     }
 
-    /// Asks for all packages that can have the programs, and returns the versions that are those of their names.
+    /// Asks for all packages that can have the programs, and returns the versions that match their names.
     fn offered(
         &self,
         context: &Context,
@@ -96,7 +96,7 @@ impl Renamed {
     }
 }
 
-/// Returns the installed package of a program. Other names, such as `cri-tools`, are those of packages already.
+/// Returns the installed package of a program. Other names, such as `cri-tools`, are package names already.
 fn present(naming: &Naming, name: &str) -> String {
     naming.installed(name).unwrap_or(name).to_owned()
 }
