@@ -16,7 +16,7 @@ pub(crate) const ALL: [Keyword; 4] = [
     },
     Keyword {
         name: "stand_ins",
-        description: "Names the hosts that can stand in for those of a play. If `--limit` leaves the play without hosts, it \
+        description: "Names the hosts that can replace a play's own hosts. If `--limit` leaves the play without hosts, it \
                       runs on the first of these that the limit selects, or else on the first of them. Ansible lacks it.",
         example: "- hosts: kube_control_plane[0]\n  stand_ins: kube_control_plane",
     },
